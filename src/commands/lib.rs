@@ -7,6 +7,8 @@ pub mod apply;
 mod base;
 mod checkout;
 pub mod command;
+pub mod consent;
+pub mod download;
 pub mod duration;
 mod editing;
 pub mod explain;

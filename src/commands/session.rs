@@ -12,7 +12,7 @@ use super::remote::{RemoteArgs, is_url};
 use super::status_view::{DisplayTime, Skew, spoken};
 use crate::refusals::finding_lines;
 use crate::remote::{REMOTES, of_members};
-use seedbed_api::{ClusterTime, paths};
+use seedbed_api::paths;
 use seedbed_client::{BufferedResponse, Client, ClientError};
 use seedbed_kinds::certificate::PLAN_TYPE;
 use seedbed_kinds::tables::dialect::Product;
@@ -260,8 +260,7 @@ impl Session {
 
     /// How far the cluster's clock is ahead of the local one; zero if that is unknown.
     pub async fn skew(&self) -> Skew {
-        let answer: Result<ClusterTime, _> = self.client.get(paths::CLOCK).await;
-        answer.map_or_else(|_| Skew::default(), |time| Skew::of(time.now))
+        self.target().time().await.map(Skew::of).unwrap_or_default()
     }
 
     /// Sends a change, and waits for its operation when there is one.

@@ -7,13 +7,13 @@ use super::host::{SetTexts, WatchEnd, WatchHost};
 use seedbed_commands::apply::{self, Done, Invocation};
 use seedbed_commands::duration;
 use seedbed_commands::follow::Ended;
-use seedbed_commands::session::{cause_of, failure_in};
+use seedbed_commands::session::{cause_of, failure, failure_in};
 use seedbed_commands::status_view::DisplayTime;
 use seedbed_gitops::round::{CommittedSet, LoopHost as _, SetApplyOutcome, SourceSet};
 use seedbed_kinds::records::trial::{Trial, TrialVerdict};
 use seedbed_model::{Desired, suggest};
 use seedbed_plan::Plan;
-use seedbed_target::Capability;
+use seedbed_target::{Capability, OpenTrials};
 use seedbed_target::{TargetError, TrialRollback, Verdict};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
@@ -30,10 +30,8 @@ impl WatchHost<'_> {
             variables: set.details.variables.clone(),
             ..Invocation::new(desired, set.details.sources.clone(), &self.title(), &self.how(set.rules))
         };
-        if invocation.rollback.is_some()
-            && !self.args.dry_run
-            && session.can(Capability::WorksInBackground)
-            && let Err(failure) = apply::resume_trial(&invocation.reason, session).await
+        if !self.args.dry_run
+            && let Err(failure) = self.resume(&invocation).await
         {
             return SetApplyOutcome {
                 changes: Vec::new(),
@@ -53,7 +51,7 @@ impl WatchHost<'_> {
             return SetApplyOutcome { changes: Vec::new(), result: Err(error) };
         }
         plan.notes.extend_from_slice(&invocation.not_in_force);
-        plan.notes.extend(apply::rollback_warnings(&plan, &invocation, session));
+        plan.notes.extend(apply::rollback_warnings(&plan, &invocation));
         self.show_plan(&plan, &invocation.title);
 
         let changes = plan.changes.clone();
@@ -71,6 +69,21 @@ impl WatchHost<'_> {
             Err(failure) => Err(self.report_failed_apply(&failure, &invocation)),
         };
         SetApplyOutcome { changes, result }
+    }
+
+    /// Sees to the trial that an earlier controller has left open. Fails if that was of the same set, and is rolled back.
+    async fn resume(&self, invocation: &Invocation) -> Result<(), Failure> {
+        let session = self.session;
+        if invocation.rollback.is_some() && session.can(Capability::WorksInBackground) {
+            apply::resume_trial(&invocation.reason, session).await?;
+        }
+        let Some(undone) = session.target().resume(OpenTrials::End).await.map_err(failure)? else { return Ok(()) };
+        let is_own = undone.reason == invocation.reason && undone.source == invocation.sync_policy.source;
+        if is_own && invocation.rollback.is_some() {
+            return Err(failure(TargetError::rolled_back(undone.rollback)));
+        }
+        self.log.line(&format!("an earlier apply was rolled back: {}", undone.rollback.cause));
+        Ok(())
     }
 
     /// Shows a failure, keeps its verdict if it is that of a trial, and returns its cause.

@@ -15,8 +15,7 @@ use super::seat::{ClaimOutcome, ControllerSeat};
 use super::subject::WatchSubject;
 use seedbed_commands::session::{Session, failure};
 use seedbed_commands::site::server;
-use seedbed_commands::status_view::DisplayTime;
-use seedbed_gitops::round::{HostAbilities, LoopSettings, SyncLoop};
+use seedbed_gitops::round::{HostAbilities, LoopHost as _, LoopSettings, SyncLoop};
 use seedbed_kinds::source::forge;
 use seedbed_model::{HintReader, suggest};
 use seedbed_target::Capability;
@@ -99,6 +98,7 @@ async fn prepare(host: &mut WatchHost<'_>) -> Result<(), Failure> {
         host.show_once(&failure);
         sleep(PREPARATION_PAUSE).await;
     }
+    host.clock.set(host.session.target()).await;
     Ok(())
 }
 
@@ -106,7 +106,7 @@ async fn prepare(host: &mut WatchHost<'_>) -> Result<(), Failure> {
 async fn warn_of_suspension(host: &WatchHost<'_>) -> Result<(), Failure> {
     let name = &host.subject.name;
     let until = host.session.target().suspended_until(name).await.map_err(failure)?;
-    if until.is_some_and(|until| !DisplayTime::here().is_past(until)) {
+    if until.is_some_and(|until| host.now() < until) {
         host.log.line(&format!(
             "warning: source {name} is suspended, which does not stop --once; to resume it: {}",
             suggest!("source resume {}", name)
@@ -121,6 +121,9 @@ async fn follow(rounds: &mut WatchLoop<'_>) -> Result<WatchEnd, Failure> {
         let ControllerOrders { generation, suspended_until, .. } = rounds.host.begin();
         rounds.settings.generation = generation;
         rounds.settings.spec.suspended_until = suspended_until;
+        if suspended_until.is_some() {
+            rounds.host.clock.set(rounds.host.session.target()).await;
+        }
         rounds.run().await;
         if let Some(ended) = rounds.host.ended.take() {
             return ended;

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 use std::path::Path;
-use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use tokio::sync::watch;
@@ -10,6 +9,7 @@ use tokio::time::{Instant, sleep_until};
 
 use super::WatchArgs;
 use super::board::SourceBoard;
+use super::clock::ServerClock;
 use super::drift_hints::DriftHints;
 use super::log::WatchLog;
 use super::origin::{self, RepositoryCopy};
@@ -20,7 +20,6 @@ use seedbed_commands::apply::as_source::{self, NamedSet, stored_source, take_set
 use seedbed_commands::apply::{self, How};
 use seedbed_commands::session::{Session, holder};
 use seedbed_commands::site::{self, server};
-use seedbed_commands::status_view::DisplayTime;
 use seedbed_gitops::forge::{CommitGate, ForgeRoute};
 use seedbed_gitops::git::GitError;
 use seedbed_gitops::round::{
@@ -78,6 +77,7 @@ pub struct WatchHost<'a> {
     pub session: &'a Session,
     pub board: &'a SourceBoard,
     pub log: WatchLog,
+    pub clock: ServerClock,
     /// The paths of the command line, and the settings of its `--source`.
     named: NamedSet,
     /// When these settings are read again.
@@ -122,6 +122,7 @@ impl<'a> WatchHost<'a> {
             session,
             board,
             log: WatchLog::new(subject, args),
+            clock: ServerClock::local(),
             named: NamedSet { paths: args.paths.clone(), layers: args.layers.clone(), source: None },
             source_due: Instant::now(),
             has_owner: true,
@@ -214,7 +215,7 @@ impl<'a> WatchHost<'a> {
     pub fn target(&self) -> SuspendableTarget<'a> {
         let is_suspended_by_commits = self.orders.is_some() && self.session.can(Capability::StoresSources);
         let source = is_suspended_by_commits.then_some(self.subject.name.as_str());
-        SuspendableTarget { target: self.session.target(), source }
+        SuspendableTarget { target: self.session.target(), source, is_dry_run: self.args.dry_run }
     }
 
     /// The title of its plans.
@@ -272,7 +273,7 @@ impl LoopHost for WatchHost<'_> {
     type Details = SetTexts;
 
     fn now(&self) -> Timestamp {
-        DisplayTime::here().after(Duration::ZERO)
+        self.clock.now()
     }
 
     fn observe(&mut self, event: LoopEvent<'_>) {

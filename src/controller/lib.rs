@@ -5,6 +5,7 @@
 
 mod applying;
 mod board;
+mod clock;
 mod controller;
 mod drift_hints;
 mod host;

@@ -4,10 +4,9 @@
 use std::time::Duration;
 
 use seedbed_api::{ApplyReply, ApplyRequest, ObjectsReply, PlanRequest};
-use seedbed_commands::status_view::DisplayTime;
 use seedbed_model::{Key, Revision};
 use seedbed_plan::Plan;
-use seedbed_target::{SecretsInPlan, Target, TargetCore, TargetFuture};
+use seedbed_target::{OpenTrials, SecretsInPlan, Target, TargetCore, TargetFuture};
 use seedbed_target::{TargetError, TargetErrorKind};
 
 /// A target that takes no commit while a source is suspended.
@@ -15,6 +14,7 @@ pub struct SuspendableTarget<'a> {
     pub target: &'a dyn Target,
     /// `None` where nothing suspends the loop without waiting for it.
     pub source: Option<&'a str>,
+    pub is_dry_run: bool,
 }
 
 impl SuspendableTarget<'_> {
@@ -22,7 +22,9 @@ impl SuspendableTarget<'_> {
     pub async fn check(&self) -> Result<(), TargetError> {
         let Some(name) = self.source else { return Ok(()) };
         let until = self.target.suspended_until(name).await?;
-        if until.is_some_and(|until| !DisplayTime::here().is_past(until)) {
+        if let Some(until) = until
+            && self.target.time().await? < until
+        {
             return Err(TargetError::new(TargetErrorKind::Stale, format!("source {name} has been suspended")));
         }
         Ok(())
@@ -34,8 +36,14 @@ impl TargetCore for SuspendableTarget<'_> {
         self.target.read(keys)
     }
 
+    /// A repair must not work against an open trial.
     fn plan(&self, request: PlanRequest, secrets: SecretsInPlan) -> TargetFuture<'_, Plan> {
-        self.target.plan(request, secrets)
+        Box::pin(async move {
+            if !self.is_dry_run {
+                self.target.resume(OpenTrials::End).await?;
+            }
+            self.target.plan(request, secrets).await
+        })
     }
 
     fn commit<'a>(&'a self, request: &'a ApplyRequest) -> TargetFuture<'a, ApplyReply> {

@@ -10,6 +10,8 @@ use seedbed_model::{Key, Spec};
 pub const RENAMED_FROM: &str = "renamed_from";
 /// Whether another `image` replaces the root of an instance.
 pub const REBUILD: &str = "rebuild";
+/// The keys whose change replaces that root too.
+pub const REBUILD_ON: &str = "rebuild_on";
 /// Whether an apply restarts an instance that needs it.
 pub const RESTART: &str = "restart";
 /// Whether pruning is refused while another declaration may be meant to get the data.
@@ -38,7 +40,7 @@ const STRICT: &str = "strict";
 /// The directives of a kind.
 pub fn of(kind: &str) -> &'static [&'static str] {
     match kind {
-        "instance" => &[RENAMED_FROM, REBUILD, RESTART, SECRETS, SPREAD, PRUNE, OWNERSHIP],
+        "instance" => &[RENAMED_FROM, REBUILD, REBUILD_ON, RESTART, SECRETS, SPREAD, PRUNE, OWNERSHIP],
         "profile" => &[RENAMED_FROM, SECRETS, OWNERSHIP],
         custom_volume::KIND => &[RENAMED_FROM, PRUNE, OWNERSHIP],
         "network" => &[RENAMED_FROM, OWNERSHIP],
@@ -66,6 +68,12 @@ pub fn allows(declared: &Spec, directive: &str) -> bool {
     declared.text(directive) == ALLOW
 }
 
+/// The keys under `rebuild_on` of a declaration.
+pub fn rebuild_keys(declared: &Spec) -> Vec<&str> {
+    let listed = declared.0.get(REBUILD_ON).and_then(Value::as_array);
+    listed.into_iter().flatten().filter_map(Value::as_str).collect()
+}
+
 /// Whether a declaration says `prune: strict`.
 pub fn prunes_strictly(declared: Option<&Spec>) -> bool {
     declared.is_some_and(|it| it.text(PRUNE) == STRICT)
@@ -77,8 +85,12 @@ pub fn schema(kind: &str, directive: &str) -> Value {
     let text = |description: &str| json!({ "type": "string", "description": description });
     match directive {
         REBUILD => permission(
-            "Whether another image replaces the root. Its files are deleted; volumes, snapshots and MAC addresses stay.",
+            "Whether another image replaces the root. The old one is kept for storage.keep_deleted; volumes and MAC addresses stay.",
         ),
+        REBUILD_ON => json!({
+            "type": "array", "items": { "type": "string" },
+            "description": "The keys whose change replaces the root too, such as cloud-init.user-data, also in a profile. It needs rebuild: allow.",
+        }),
         RESTART => permission("Whether an apply restarts the instance when a change of it or of a profile needs that."),
         PRUNE => json!({
             "type": "string", "enum": ["normal", STRICT], "default": "normal",

@@ -3,7 +3,8 @@
 use clap::Subcommand;
 
 use seedbed_commands::command::{
-    adopt, apply, confirm, drift, export, history, hold, plan, protect, remotes, rollback, source, status, validate,
+    adopt, apply, confirm, drift, export, history, hold, kept, plan, protect, remotes, rollback, source, status,
+    validate,
 };
 use seedbed_commands::render;
 use seedbed_commands::session::Session;
@@ -43,6 +44,8 @@ pub enum ManifestVerb {
     Drift(drift::DriftArgs),
     /// Suspend sources and healing for an object for a time
     Hold(hold::HoldArgs),
+    /// List, restore and delete the data that was set aside
+    Kept(kept::KeptArgs),
     /// Print the stored state as a manifest
     Export(export::ExportArgs),
     /// Manage the directories and repositories that a cluster or a controller follows
@@ -95,6 +98,7 @@ impl ManifestVerb {
             Self::Status(args) => status::run(args, session).await,
             Self::Drift(args) => drift::run(args, session).await,
             Self::Hold(args) => hold::run(args, session).await,
+            Self::Kept(args) => kept::run(args, session).await,
             Self::Export(args) => export::run(args, session).await,
             Self::Source(args) => source::run(args, session).await,
         }

@@ -7,7 +7,7 @@ use seedbed_terminal::usage;
 
 use super::command::{
     audit, backup, cluster, completions, config, console, copy, daemon, exec, failover, file, get, image, info, init,
-    kept, launch, list, logs, man, monitor, noun, operation, power, publish, rebuild, snapshot, template, ui, undelete,
+    launch, list, logs, man, monitor, noun, operation, power, publish, rebuild, snapshot, template, ui, undelete,
     volume, waitready, warning, webhook,
 };
 use super::{help, sandbox};
@@ -104,8 +104,6 @@ pub enum Verb {
     Backup(backup::BackupArgs),
     /// Run an instance on its standby member; show and test replicas
     Failover(failover::FailoverArgs),
-    /// Read, restore and delete the data that members have set aside
-    Kept(kept::KeptArgs),
     /// Create an image from an instance or a snapshot
     Publish(publish::PublishArgs),
     /// Migrate an LXD or Incus: its configuration, images, volumes and containers

@@ -6,12 +6,12 @@ use clap::Command;
 
 /// The groups, each with its commands separated by blanks. A command that is in none is listed under the last one.
 const GROUPS: [(&str, &str); 6] = [
-    ("Manifests", "validate render plan apply confirm history rollback export migrate explain schema"),
+    ("Manifests", "validate render plan apply confirm history rollback kept export migrate explain schema"),
     ("GitOps and ownership", "source watch drift adopt protect hold undelete"),
     (
         "Instances",
         "launch list info exec console file start stop restart pause delete snapshot restore rebuild copy move rename \
-         backup failover kept publish template",
+         backup failover publish template",
     ),
     ("Diagnosis", "status top doctor logs ui audit monitor operation warning webhook"),
     ("Servers and clusters", "init cluster config remote daemon waitready shutdown sandbox"),

@@ -97,7 +97,6 @@ async fn dispatch(invocation: CommandLine, session: &Session) -> Result<Exit, Fa
             Verb::Move(args) => command::copy::relocate(&args, session).await,
             Verb::Backup(args) => command::backup::run(&args, session).await,
             Verb::Failover(args) => command::failover::run(&args, session).await,
-            Verb::Kept(args) => command::kept::run(&args, session).await,
             Verb::Publish(args) => command::publish::run(&args, session).await,
             Verb::Migrate(args) => seedbed_commands::migrate::run(&args, session).await,
             Verb::Rename(args) => command::copy::rename(&args, session).await,

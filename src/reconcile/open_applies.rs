@@ -25,7 +25,7 @@ use seedbed_kinds::source::SourceKind;
 use seedbed_kinds::{Resource as _, Rng};
 use seedbed_model::{Change, Command, Expect, Key, Object, ReadSet, Version, Write, decode};
 use seedbed_plan::requests::Stamp;
-use seedbed_plan::{ApplyVerdict, Context, Mode, OpenApply, RecordedApply, RollbackInput};
+use seedbed_plan::{ApplyVerdict, Context, Mode, OpenApply, RecordedApply, RollbackInput, TrialClock};
 use seedbed_store::{Leadership, Store, StoreError, block_in_place};
 
 /// The name of this loop in the state of a member and in its metrics.
@@ -147,17 +147,13 @@ impl ApplyJudge {
         if !self.failed.contains_key(&id) {
             let state = store.part(&|known| apply.read_set(&superseded, known))?;
             let since = self.healthy.remove(&id).unwrap_or_else(Instant::now);
-            let goes_on = |time: Duration| !is_late && since.elapsed() < time;
-            let verdict = apply.judge(is_late, (&superseded, &state), &|it| lacks_inherited(store, it));
+            let clock = TrialClock { healthy_for: since.elapsed(), is_late };
+            let verdict = apply.judge(clock, (&superseded, &state), &|it| lacks_inherited(store, it));
             self.healthy.extend((verdict != ApplyVerdict::Open).then(|| (id.clone(), since)));
             match verdict {
-                ApplyVerdict::Passed(..) if goes_on(apply.watch_time()) => return Ok(None),
-                ApplyVerdict::Doubtful(_, recovery) if goes_on(recovery) => return Ok(None),
                 ApplyVerdict::Passed(expect, changes) => return Ok(Some(self.entry(record, expect, changes))),
-                ApplyVerdict::Failed(cause) | ApplyVerdict::Doubtful(cause, _) if may_roll_back => {
-                    self.failed.insert(id.clone(), (cause, Instant::now()))
-                }
-                ApplyVerdict::Failed(_) | ApplyVerdict::Doubtful(..) | ApplyVerdict::Open => return Ok(None),
+                ApplyVerdict::Failed(cause) if may_roll_back => self.failed.insert(id.clone(), (cause, Instant::now())),
+                ApplyVerdict::Failed(_) | ApplyVerdict::Watched | ApplyVerdict::Open => return Ok(None),
             };
         }
         let members = MemberSet::read(store, leadership, &server_config(store)?)?.filter(|_| may_roll_back);

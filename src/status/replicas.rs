@@ -60,10 +60,15 @@ pub fn until(kept: &KeptStatus) -> &str {
 
 /// One line with the space that retired data takes; `None` without any.
 pub fn retired_summary(ReplicationOverview { retired, .. }: &ReplicationOverview) -> Option<String> {
-    let size = mebibytes(retired.iter().filter_map(|it| it.bytes).sum());
-    let at_least = if retired.iter().any(|it| it.bytes.is_none()) { "at least " } else { "" };
+    let sizes: Vec<u64> = retired.iter().filter_map(|it| it.bytes).collect();
+    let sum = mebibytes(sizes.iter().sum());
+    let size = match sizes.len() {
+        0 => "of unknown size".to_owned(),
+        known if known < retired.len() => format!("with at least {sum}"),
+        _ => format!("with {sum}"),
+    };
     let count = plural(retired.len(), "item");
-    (!retired.is_empty()).then(|| format!("kept data: {count} with {at_least}{size}; see: {}", suggest!("kept list")))
+    (!retired.is_empty()).then(|| format!("kept data: {count} {size}; see: {}", suggest!("kept list")))
 }
 
 /// One line with the age of the oldest replica; `None` without any.

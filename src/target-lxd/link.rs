@@ -8,10 +8,9 @@ use std::time::{Duration, Instant};
 use parking_lot::Mutex;
 
 use crate::info::Info;
+use crate::records::keys::RecordKey;
 use crate::records::lease::{LockName, ServerLock};
-use crate::records::secret_digests::DigestKey;
-use crate::records::storage::store;
-use crate::records::undo::HistoryKey;
+use crate::records::storage::{store, store_key};
 use crate::records::values_in_place::ValuesInPlace;
 use crate::snapshot::access::{ClientAccess, hides_keys, pools_of};
 use crate::snapshot::guest_files::GuestFiles;
@@ -60,7 +59,7 @@ pub struct ServerLink {
     pub server: String,
     /// This process, for the history and for those who wait for its lock.
     pub holder: String,
-    /// The file with the key for the undo records and the digests of secrets.
+    /// The file with the key of a client that cannot have that of the server.
     pub history_key: Option<PathBuf>,
     /// Unknown until it is first needed.
     access: Mutex<Option<ClientAccess>>,
@@ -111,9 +110,23 @@ impl ServerLink {
         })
     }
 
-    /// The key for the digests of secrets that an apply writes. It creates `history.key` if that is missing.
-    pub fn lasting_digest_key(&self) -> Option<DigestKey> {
-        self.history_key.as_deref().and_then(HistoryKey::read_or_create).map(|key| key.digest_key)
+    /// Creates the key of the records, unless the snapshot has it. The caller has the lock.
+    pub async fn create_key(&self, snapshot: &mut ServerSnapshot) -> Result<(), TargetError> {
+        if snapshot.keys.of_server.is_some() {
+            return Ok(());
+        }
+        if let Some(key) = RecordKey::random().filter(|_| !snapshot.access.is_restricted()) {
+            match store_key(&self.client, key.text()).await {
+                Ok(()) => snapshot.keys.of_server = Some(key),
+                Err(error) if error.status().is_none() => return Err(self.unknown(&error)),
+                // An identity with fine-grained permissions may see the configuration, and not change it.
+                Err(_) => {}
+            }
+        }
+        if snapshot.keys.current().is_none() {
+            snapshot.keys.of_file = self.history_key.as_deref().and_then(RecordKey::read_or_create);
+        }
+        Ok(())
     }
 
     /// Writes the text of the inventory. The caller has the lock.
@@ -182,7 +195,7 @@ impl ServerLink {
         let (client, access) = (self.client.with_timeout(READ_LIMIT), self.access.lock().clone().unwrap_or_default());
         let read = ServerSnapshot::read_with((&client, access), ReadExtent::Everything, known).await;
         let mut snapshot = read.map_err(|error| self.unknown(&error))?;
-        snapshot.digest_key = self.history_key.as_deref().and_then(HistoryKey::read).map(|key| key.digest_key);
+        snapshot.keys.of_file = self.history_key.as_deref().and_then(RecordKey::read);
         let is_hidden = snapshot.objects.get(&Key::server()).is_none_or(|it| hides_keys(&client, &it.shared));
         if is_hidden && !snapshot.access.is_restricted()
             || !snapshot.objects.contains_key(&Project::key(ProjectName::DEFAULT))

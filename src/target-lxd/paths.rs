@@ -41,6 +41,12 @@ pub fn key(api: &ApiKind, project: &ProjectName, parent: &str, name: &str) -> Ke
     Key::in_project(api.kind.words().kind, project, &name)
 }
 
+/// The key of an instance or a volume with another name.
+pub fn renamed(key: &Key, name: &str) -> Key {
+    let parent = key.name.strip_suffix(&names(key).1).unwrap_or_default();
+    Key { name: format!("{parent}{name}"), ..key.clone() }
+}
+
 /// Where an object is created, or defined for a member.
 pub fn of_collection(key: &Key, member: Option<&MemberName>) -> String {
     mapping::of(key).map(|api| collection(api, names(key).0)).unwrap_or_default() + &query(&key.project, member)
@@ -87,6 +93,14 @@ pub fn key_of(url: &str) -> Option<Key> {
     let parent = decoded(within.split('/').nth(3).unwrap_or_default());
     let api = mapping::ALL.iter().find(|api| decoded(&collection(api, &parent)) == decoded(within))?;
     Some(key(api, &project, &parent, &decoded(name)))
+}
+
+/// The same, but a snapshot stands for its instance or volume.
+pub fn user_of(url: &str) -> Option<Key> {
+    match url.split_once("/snapshots/") {
+        Some((parent, rest)) => key_of(&format!("{parent}?{}", rest.split_once('?').unwrap_or_default().1)),
+        None => key_of(url),
+    }
 }
 
 pub fn profile(project: &ProjectName, name: &str) -> Key {

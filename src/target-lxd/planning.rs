@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use crate::checks::{cautions, obstacles, parents};
+use crate::checks::{cautions, kept_data, obstacles, parents};
 use crate::extensions::{ServerExtensions, lacking};
 use crate::info::Info;
 use crate::link::ServerLink;
@@ -11,7 +11,7 @@ use crate::maintenance::postponed::PostponedChanges;
 use crate::planned::{AUTO, chosen_subnet, virtual_feature, writes};
 use crate::product::listed::ListedKeys;
 use crate::records::inventory::{Inventory, add_source};
-use crate::records::undo::HistoryKey;
+use crate::records::undo::UndoRecord;
 use crate::snapshot::guest_files::{GuestFile, GuestFiles};
 use crate::snapshot::{ServerSnapshot, users};
 use crate::state::past::{self, ServerPast};
@@ -19,16 +19,14 @@ use crate::state::service::stored_key;
 use crate::write::{order, steps};
 use crate::{mapping, product, refusals, restarts, state};
 use seedbed_api::PlanRequest;
-use seedbed_kinds::data::DataId;
 use seedbed_kinds::instance::service::{AFTER, FILES, HEALTH};
 use seedbed_kinds::network::Network;
-use seedbed_kinds::project::Project;
+use seedbed_kinds::project::{Project, default_profile_key};
 use seedbed_kinds::records::confirmation::RemainingChange;
-use seedbed_kinds::records::history::PriorObjects;
-use seedbed_kinds::{Resource as _, SeededRng};
+use seedbed_kinds::{Resource as _, SeededRng, project_of};
 use seedbed_model::{ClusterState, Code, Desired, Finding, Key, OrderBy as _, Severity, SyncPolicy, printable};
 use seedbed_plan::{
-    Action, ConsequenceKind, Context, FieldChange, Impact, Mode, Plan, PlannedChange, preview_for_lxd, revert_for_lxd,
+    Action, Context, FieldChange, Impact, Mode, Plan, PlannedChange, preview_for_lxd, revert_for_lxd,
     roll_back_for_lxd, select,
 };
 use seedbed_target::TargetError;
@@ -49,7 +47,7 @@ impl FurtherInput {
     /// `undone` is the record of an apply that has failed its trial.
     pub async fn read(
         link: &ServerLink,
-        (request, undone): (&PlanRequest, Option<&PriorObjects>),
+        (request, undone): (&PlanRequest, Option<&UndoRecord>),
         snapshot: &ServerSnapshot,
     ) -> Result<Self, TargetError> {
         if request.back_to.is_none() && undone.is_none() {
@@ -59,12 +57,13 @@ impl FurtherInput {
                 if is_in_doubt { ListedKeys::read(&link.client, &snapshot.info).await } else { ListedKeys::default() };
             return Ok(Self { files, listed, ..Self::default() });
         }
-        let (inventory, key) = (Inventory::of(snapshot)?, link.history_key.as_deref().and_then(HistoryKey::read));
+        let inventory = Inventory::of(snapshot)?;
         let mut state = inventory.state(snapshot, &request.desired);
         inventory.add_ids(&mut state);
-        let recorded =
-            request.back_to.map(|revision| past::since(revision, (&inventory, key.as_ref()), &state)).transpose()?;
-        let mut past = past::before(recorded.into_iter().flatten().chain(undone.cloned()).collect(), &state);
+        let recorded = request.back_to.map(|revision| past::since(revision, &inventory, &state)).transpose()?;
+        let applies: Vec<UndoRecord> = recorded.into_iter().flatten().chain(undone.cloned()).collect();
+        state::kept::add(&mut state, (snapshot, &inventory), &request.desired, Some(&past::roots(&applies)));
+        let mut past = past::before(applies, &state);
         for (key, paths) in &mut past.absent {
             for (path, command) in std::mem::take(paths) {
                 let is_there = !matches!(
@@ -81,6 +80,9 @@ impl FurtherInput {
     /// The inventory, in which the paths that a rollback deletes have `delete: allow`.
     pub fn inventory(&self, snapshot: &ServerSnapshot) -> Result<Inventory, TargetError> {
         let mut inventory = Inventory::of(snapshot)?;
+        if self.past.is_some() {
+            inventory.cancel_rebuilds();
+        }
         for (key, paths) in self.past.iter().flat_map(|it| &it.absent) {
             let mut record = inventory.service(key);
             record.files.deletable.extend(paths.clone());
@@ -115,13 +117,27 @@ impl FurtherInput {
                 || past.absent.contains_key(&stored_key(key, &it.spec, |key| state.get(key).is_some()))
         });
         state::service::add(state, &earlier, (inventory, &self.files));
-        let plan = if self.is_partial {
-            let rollback = roll_back_for_lxd(past.objects.clone(), state, context, rng).map_err(TargetError::barred)?;
-            findings.extend(rollback.left.iter().map(past::not_rolled_back));
-            left.extend(rollback.left);
-            rollback.plan
-        } else {
-            revert_for_lxd(&past.objects, state, context, rng)
+        let mut objects = past.objects.clone();
+        let plan = loop {
+            let (mut plan, unreached) = if self.is_partial {
+                let rollback = roll_back_for_lxd(objects.clone(), state, context, rng).map_err(TargetError::barred)?;
+                (rollback.plan, rollback.left)
+            } else {
+                (revert_for_lxd(&objects, state, context, rng), Vec::new())
+            };
+            kept_data::exclude_ephemeral(&mut plan, state);
+            let occupied = kept_data::occupied(&plan, state, snapshot);
+            for key in occupied.iter().map(|stays| &stays.key) {
+                objects.drop(key);
+                project_of(key).into_iter().for_each(|project| objects.drop(&default_profile_key(project.as_str())));
+            }
+            let is_final = occupied.is_empty();
+            let remaining = if is_final { unreached } else { occupied };
+            findings.extend(remaining.iter().map(past::not_rolled_back));
+            left.extend(remaining);
+            if is_final {
+                break plan;
+            }
         };
         findings.extend(
             refusals::used_deletions(&plan, snapshot)
@@ -164,6 +180,7 @@ pub fn plan(
     add_virtual_features(&mut state, &snapshot.info);
     state::server_keys::add_defaults(&mut state, &desired, &snapshot.info);
     inventory.add_ids(&mut state);
+    state::kept::add(&mut state, (snapshot, &inventory), &desired, further.past.as_ref().map(|past| &past.roots));
     state::declared::match_image_names(&mut state, &desired);
     request.sync_policy.source.iter().for_each(|source| add_source(&mut state, source));
     let mut selected = select(&desired, &request.selection, mode, &state).map_err(|findings| {
@@ -180,7 +197,6 @@ pub fn plan(
     let extensions = ServerExtensions { name: server, extensions: snapshot.info.extensions.clone(), is_seedbed: false };
     findings.extend(lacking(desired, &[extensions], Severity::Error));
     findings.extend(refusals::impossible(desired, snapshot));
-    findings.extend(state::service::recorded_commands(desired, &inventory));
 
     // What is left out is declared nevertheless, so nothing is pruned.
     let prune =
@@ -210,7 +226,8 @@ pub fn plan(
     let mut plan = plan.of_part(&selected).with_users(&state);
     plan.left_out.extend(postponed.keys);
     findings.extend(postponed.warnings);
-    name_deleted_data(&mut plan, &state);
+    // This names the ids of the data too. The generations of a server cannot tell a saved plan that an object was replaced.
+    plan.show_retention(&state);
     order_networks(&mut plan);
     hint_for_members(&mut plan);
     plan.changes.iter_mut().for_each(|change| add_effects(change, snapshot));
@@ -222,6 +239,7 @@ pub fn plan(
     findings.extend(refusals::of_changes(&plan, desired, &state, snapshot));
     let planned_writes = writes(&plan);
     findings.extend(obstacles::of_instances(&plan, &planned_writes, &state, snapshot));
+    findings.extend(kept_data::obstacles(&plan, &planned_writes, &state, (snapshot, &inventory)));
     findings.extend(parents::taken(&plan, &planned_writes, &state));
     findings.extend(product::changes::refused(&plan, desired, &state, &snapshot.info, &further.listed));
     findings.extend(product::keys::unknown(&plan, desired, &state, &snapshot.info, &further.listed));
@@ -242,13 +260,6 @@ pub fn plan(
     plan.barred.extend(findings.into_iter().chain(retyped));
     plan.digest = plan.digest();
     Ok(ServerPlan { plan, state, left })
-}
-
-/// The generations of a server cannot tell a saved plan that an object was replaced by an equal one. These ids can.
-fn name_deleted_data(plan: &mut Plan, state: &ClusterState) {
-    for loss in plan.consequences.iter_mut().filter(|it| it.kind == ConsequenceKind::DataDeleted) {
-        loss.data_id = state.get(&loss.key).and_then(DataId::of).map(|id| id.to_string());
-    }
 }
 
 /// Replaces the planner's hints about members, which name commands for a Seedbed cluster.
@@ -278,9 +289,12 @@ fn without_used_deletions(
     loop {
         // The seed is fixed, because the server replaces every value that is chosen with it.
         let mut plan = preview_for_lxd(desired, &state, context, &mut SeededRng::new(0));
+        kept_data::exclude_ephemeral(&mut plan, &state);
         let is_owned = |key: &Key| state.get(key).is_some_and(|it| it.management.source.is_some());
-        let Some((key, note)) = refusals::used_deletions(&plan, snapshot).into_iter().find(|(key, _)| is_owned(key))
-        else {
+        let occupied = kept_data::occupied(&plan, &state, snapshot).into_iter();
+        let occupied = occupied.map(|stays| (stays.key.clone(), refusals::not_pruned(&stays.key, &stays.why)));
+        let mut refused = refusals::used_deletions(&plan, snapshot).into_iter().chain(occupied);
+        let Some((key, note)) = refused.find(|(key, _)| is_owned(key)) else {
             plan.notes.extend(notes);
             return plan;
         };

@@ -15,6 +15,7 @@ use std::collections::{BTreeSet, HashMap};
 use crate::extensions::absent;
 use crate::info::Info;
 use crate::mapping::SOURCE;
+use seedbed_kinds::data::KEEP_DELETED;
 use seedbed_kinds::device::products::ID_MAP;
 use seedbed_kinds::tables::dialect::Product;
 use seedbed_manifest::{Dialect, Source};
@@ -187,7 +188,10 @@ fn sort_by_place(findings: &mut [Finding], sources: &[Source]) {
 }
 
 fn is_about_preseed_files(finding: &Finding) -> bool {
-    let is_field = |pointer: &str| pointer.matches('/').count() <= 3 && !pointer.starts_with("/config/");
+    // A client stores the time of kept data under a key that the server takes.
+    let is_field = |pointer: &str| {
+        pointer.matches('/').count() <= 3 && pointer.strip_prefix("/config/").is_none_or(|key| key == KEEP_DELETED)
+    };
     Code::is_any(
         &finding.code,
         &[Code::MissingExtension, Code::ProductLacksSection, Code::ProductLacksField, Code::SeedbedOnly],

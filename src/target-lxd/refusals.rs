@@ -80,6 +80,7 @@ pub(crate) fn not_applied(key: &Key, declared: &Declared, snapshot: &ServerSnaps
     let refusal = |text: String| Code::NotAppliedToLxd.error(format!("{key}: {text}"));
     let finding = match mapping::of(key) {
         _ if records::is_record(key) => refusal("Seedbed keeps its records in profiles of such names".to_owned()),
+        _ if records::kept::id_of(key).is_some() => refusal("Seedbed gives such names to kept data".to_owned()),
         Some(_) if !snapshot.access.may_write(key) => {
             refusal("this client is restricted to projects, and may change only the objects in those".to_owned())
         }
@@ -185,11 +186,14 @@ pub(crate) fn used_deletions(plan: &Plan, snapshot: &ServerSnapshot) -> Vec<(Key
     deleted.filter_map(|it| Some((it.key.clone(), in_use(&it.key, released_by(&it.key), snapshot)?))).collect()
 }
 
+/// The note for an object that a plan would prune otherwise.
+pub(crate) fn not_pruned(key: &Key, why: &str) -> Finding {
+    let text = format!("{key} is no longer declared, but stays: {why}");
+    Finding { severity: Severity::Note, detail: Some(FindingDetail::NotHeld), ..Code::NotPruned.warning(text) }
+}
+
 fn in_use(key: &Key, changed: &BTreeSet<Key>, snapshot: &ServerSnapshot) -> Option<Finding> {
-    let kept = |why: &str| {
-        let text = format!("{key} is no longer declared, but stays: {why}");
-        Finding { severity: Severity::Note, detail: Some(FindingDetail::NotHeld), ..Code::NotPruned.warning(text) }
-    };
+    let kept = |why: &str| not_pruned(key, why);
     let note = |user: &str| kept(&format!("{user} uses it"));
     let protection = snapshot.objects.get(key)?.shared["expanded_config"][DELETE_PROTECTION].as_str();
     if protection.and_then(read_bool) == Some(true) {
@@ -200,10 +204,7 @@ fn in_use(key: &Key, changed: &BTreeSet<Key>, snapshot: &ServerSnapshot) -> Opti
     }
     let urls = snapshot.objects.get(key)?.shared["used_by"].as_array()?.iter().filter_map(Value::as_str);
     // A snapshot goes with its instance or volume, and a pool deletes its copies of images.
-    let user = |url: &str| match url.split_once("/snapshots/") {
-        Some((parent, rest)) => paths::key_of(&format!("{parent}?{}", rest.split_once('?').unwrap_or_default().1)),
-        None => paths::key_of(url),
-    };
+    let user = paths::user_of;
     let stays = |url: &&str| {
         let is_cache = key.kind.as_str() == StoragePool::KIND && url.starts_with("/1.0/images/");
         !is_cache && user(url).is_none_or(|user| !changed.contains(&user))
@@ -245,8 +246,6 @@ fn unsupported(change: &PlannedChange, state: &ClusterState, snapshot: &ServerSn
         format!(
             "{server} deletes an ephemeral instance when it stops: apply it without `ephemeral` first, or delete it"
         )
-    } else if change.is_rebuild() && !snapshot.info.extensions.contains("instances_rebuild") {
-        format!("{server} cannot rebuild an instance: keep its `image`, or delete it and apply again")
     } else if resizes_pool(change) && !snapshot.info.extensions.contains("storage_pool_loop_resize") {
         format!("{server} would store the new `size`, and leave the pool as it is: declare the old one")
     } else {

@@ -1,20 +1,24 @@
 //! Reads a server. What could not be read is recorded as unknown, because the API shows much of it as empty.
 
 pub(crate) mod access;
+pub(crate) mod clock;
 pub(crate) mod guest_files;
 pub(crate) mod members;
 pub(crate) mod stale_profiles;
+pub(crate) mod traces;
 pub(crate) mod unmanaged;
 mod unread;
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use bytes::Bytes;
 use futures_util::{StreamExt as _, TryStreamExt as _, stream};
+use hyper::Method;
 use serde_json::Value;
 
 use crate::info::Info;
 use crate::mapping::{self, ApiKind, bucket_key, certificate, image, items};
-use crate::records::secret_digests::DigestKey;
+use crate::records::keys::RecordKeys;
 use crate::{paths, records};
 use seedbed_api::paths::SERVER;
 use seedbed_client::{Client, ClientError};
@@ -32,6 +36,7 @@ use seedbed_kinds::{self as kinds, Resource as _, Routes, Scope};
 use seedbed_model::{CollectMap as _, Key, MemberName, PlacementPolicy, ProjectName, Timestamp, read_bool};
 
 use access::ClientAccess;
+use traces::{DeletionGuards, guard_name};
 pub use unread::UnreadList;
 
 /// Each member has one connection to its database, so more requests at once only wait there.
@@ -59,7 +64,7 @@ pub enum ReadExtent {
 pub struct ServerSnapshot {
     /// The server.
     pub info: Info,
-    /// When it was read, by the clock of this machine.
+    /// When it was read, by its own clock.
     pub at: Timestamp,
     /// The members by name; without a cluster, the server itself.
     pub members: Vec<MemberName>,
@@ -69,6 +74,9 @@ pub struct ServerSnapshot {
     pub unread: Vec<UnreadList>,
     /// The objects, without Seedbed's records.
     pub objects: BTreeMap<Key, ObjectAnswers>,
+    /// The instances and volumes that were set aside, under the keys that they have now.
+    pub(crate) kept: BTreeMap<Key, Value>,
+    pub(crate) guards: DeletionGuards,
     /// The objects whose names no manifest can have.
     pub unnamed: Vec<Key>,
     /// The interfaces of the host that the server does not manage.
@@ -82,8 +90,8 @@ pub struct ServerSnapshot {
     /// Whether the server is moving instances for an evacuation, or for the restore of a member.
     pub(crate) is_relocating: bool,
     pub(crate) access: ClientAccess,
-    /// The reader's key for the digests of secrets in the inventory.
-    pub(crate) digest_key: Option<DigestKey>,
+    /// The reader's keys for the inventory.
+    pub(crate) keys: RecordKeys,
 }
 
 /// The answers about one object.
@@ -109,8 +117,9 @@ impl ServerSnapshot {
         extent: ReadExtent,
         mut known: KnownProfiles,
     ) -> Result<Self, ClientError> {
-        let server: Value = client.get(SERVER).await?;
-        let at = Timestamp(jiff::Timestamp::now().as_millisecond());
+        let answer = client.send(Method::GET, SERVER, Bytes::new()).await?;
+        let server: Value = answer.metadata()?;
+        let at = clock::time_of(&answer);
         let own_certificate = client.fingerprint().map(Certificate::key);
         let mut snapshot = Self { info: Info::read(&server), at, own_certificate, access, ..Self::default() };
         snapshot.members.extend((!snapshot.info.is_clustered).then(|| snapshot.here()));
@@ -134,6 +143,7 @@ impl ServerSnapshot {
         }
         snapshot.members.sort();
         snapshot.read_own_keys(client).await;
+        snapshot.take_traces();
         if snapshot.info.is_clustered && extent == ReadExtent::Everything {
             snapshot.is_relocating = members::is_relocating(client).await;
         }
@@ -170,6 +180,11 @@ impl ServerSnapshot {
     pub fn location(&self, item: &Value) -> MemberName {
         let named = self.members.iter().find(|member| item["location"] == member.as_str());
         named.or_else(|| self.members.iter().min()).cloned().unwrap_or_else(|| self.here())
+    }
+
+    /// Whether an answer is about an instance of which the server may show only the name.
+    pub(crate) fn is_on_unknown_member(&self, item: &Value) -> bool {
+        self.unknown.keys().any(|member| item["location"] == member.as_str())
     }
 
     /// The lists that hold the objects of a kind: each is that of a project, and of the object that contains them.
@@ -302,6 +317,8 @@ impl ServerSnapshot {
             self.inventory = Some(records::text(&item).to_owned());
         } else if key == paths::profile(&key.project, records::INVENTORY) {
             self.other_inventory = Some(key.project);
+        } else if self.access.home().is_some_and(|home| key == paths::profile(&key.project, &guard_name(&home))) {
+            self.guards.profiles.insert(key.project, item["devices"].clone());
         } else if key.has_separator_in_name() {
             self.unnamed.push(key);
         } else if !records::is_record(&key) {

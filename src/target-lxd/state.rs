@@ -2,6 +2,7 @@
 
 pub mod declared;
 pub(crate) mod implied;
+pub(crate) mod kept;
 pub(crate) mod past;
 pub(crate) mod server_keys;
 pub(crate) mod service;

@@ -63,9 +63,11 @@ pub fn with_failures(snapshot: &ServerSnapshot, inventory: &Inventory, keys: &[K
         .by
         .iter()
         .filter(|_| keys.is_empty() && inventory.open.unwritten.is_empty() && inventory.open.is_unfinished);
-    let unwritten = unwritten.chain(
-        unfinished.map(|by| (Key::server(), format!("an apply ({by}) is still running, or was killed"), snapshot.at)),
-    );
+    let on_trial = inventory.trial.as_ref().filter(|_| keys.is_empty()).map(|trial| {
+        format!("an apply ({}) is on trial; if that was killed, the next apply finishes or undoes it", trial.by)
+    });
+    let unfinished = unfinished.map(|by| format!("an apply ({by}) is still running, or was killed")).chain(on_trial);
+    let unwritten = unwritten.chain(unfinished.map(|message| (Key::server(), message, snapshot.at)));
     let unchecked = inventory.entries().map(|(key, _)| key).filter(|key| inventory.service(key).awaits_health);
     let unchecked = unchecked.filter(|key| started_at(snapshot, key).is_some()).map(|key| {
         (key, "its health check has not passed since an apply changed it: apply its manifest".to_owned(), snapshot.at)

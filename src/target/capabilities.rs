@@ -18,9 +18,11 @@ pub enum Capability {
     FormsFromManifests,
     /// It decides which configuration keys exist, so only a plan finds an unknown one.
     DecidesKeys,
-    /// It can keep the data that an apply deletes or rebuilds.
-    KeepsDeletedData,
-    /// It refuses everybody's deletion of a protected object. Without this, protection only stops pruning.
+    /// It replicates instances, and reports on the replicas together with its kept data.
+    ReplicatesInstances,
+    /// It writes kept data as an archive.
+    ExportsKeptData,
+    /// It refuses everybody's deletion of any protected object. Without this, it does so only for instances and volumes.
     EnforcesProtection,
     /// It rolls back an apply that nobody confirms.
     ConfirmsApplies,

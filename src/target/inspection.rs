@@ -31,14 +31,14 @@ pub struct UncomparedSecret {
 pub enum UncomparedReason {
     /// No apply has recorded its digest.
     NoDigest,
-    /// Its digest was made with a key that this client lacks.
+    /// Its digest was made with the key of a restricted client, or of a release that had none on the server.
     OtherKey,
     /// The server shows only that it is set.
     HiddenByServer,
 }
 
 impl UncomparedReason {
-    /// Whether an apply, or a copy of the key, makes the comparison possible.
+    /// Whether an apply makes the comparison possible.
     pub fn can_be_corrected(self) -> bool {
         self != Self::HiddenByServer
     }

@@ -11,6 +11,7 @@ FIELDS = ["description", "driver", "type", "config", "devices"]
 
 def objects(machine: Machine) -> Iterator[tuple[str, dict[str, Any]]]:
     server = machine.get("")
+    server["config"].pop("user.seedbed.key", None)  # The key of Seedbed's records.
     yield "server", server
     # A cluster shows the keys of a member only on request.
     own = f"?target={server['environment']['server_name']}" if server["environment"]["server_clustered"] else ""

@@ -16,7 +16,7 @@ fn profile(server: &Server, token: &str) -> String {
     format!("{{name: web, config: {{environment.API_TOKEN: {token}, user.plain: {reference}}}}}")
 }
 
-/// Runs `seedbed` as a client with another configuration directory, and so without the first one's `history.key`.
+/// Runs `seedbed` as a client with another configuration directory, as a colleague or a new job.
 #[track_caller]
 fn as_other_client(server: &Server, code: i32, arguments: &str) -> String {
     let (found, output) = server.try_on(1, &format!("SEEDBED_CONF=$PWD/other seedbed --remote local {arguments}"));
@@ -39,7 +39,7 @@ fn a_secret_that_was_changed_by_hand_is_drift() {
         server.write("key", "hush-file");
         let manifest = |token: &str| format!("profiles: [{}]", profile(server, token));
         server.apply(&manifest("hush-first"), "");
-        assert_eq!(server.seedbed(0, "drift --require-secrets").trim(), "No drift at revision 1");
+        assert_eq!(server.seedbed(0, "drift").trim(), "No drift at revision 1");
 
         for name in ["environment.API_TOKEN", "user.plain"] {
             server.sh(&format!("lxc profile set web {name}=hush-manual"));
@@ -49,66 +49,60 @@ fn a_secret_that_was_changed_by_hand_is_drift() {
             }
             assert_has(&server.seedbed(0, "status --problems"), &["Drifted"]);
             server.apply(&manifest("hush-first"), "");
-            server.seedbed(0, "drift --require-secrets");
+            server.seedbed(0, "drift");
         }
 
         assert_has(&server.seedbed(0, "history -f json"), &["\"is_repair\": true"]);
 
         // A change in the files is no drift, and a rollback restores the digest with the value.
         server.write("site.yaml", &manifest("hush-second"));
-        server.seedbed(0, "drift site.yaml --require-secrets");
+        server.seedbed(0, "drift site.yaml");
         server.apply(&manifest("hush-second"), "");
         server.seedbed(0, "rollback");
         assert_eq!(server.sh("lxc profile get web environment.API_TOKEN").trim(), "hush-first");
-        server.seedbed(0, "drift --require-secrets");
+        server.seedbed(0, "drift");
 
         // The files get the value that was set by hand, so the apply has nothing to write.
         server.sh("lxc profile set web environment.API_TOKEN=hush-third");
         server.seedbed(2, "drift");
         assert_has(&server.apply(&manifest("hush-third"), ""), &["nothing to change"]);
-        server.seedbed(0, "drift --require-secrets");
+        server.seedbed(0, "drift");
         assert!(!inventory(server).to_string().contains("hush"));
     });
 }
 
 #[test]
-fn a_client_warns_of_the_secrets_that_it_cannot_compare() {
+fn every_administrator_compares_the_secrets_that_have_a_digest() {
     with(|server| {
         server.write("key", "hush-file");
         server.apply(&format!("profiles: [{}]", profile(server, "hush-text")), "");
-        for command in ["status -q", "drift -q"] {
-            assert_has(&as_other_client(server, 0, command), &["warning: 2 secrets not compared", "history.key"]);
-            assert_has(
-                &as_other_client(server, 0, &format!("{command} -f json")),
-                &["uncompared_secrets", "other-key"],
-            );
-        }
-        assert!(!as_other_client(server, 0, "status profile/default").contains("not compared"));
-        assert_has(&as_other_client(server, 4, "drift --require-secrets"), &["except perhaps in 2 secrets"]);
-        server.sh("test ! -e other/history.key; lxc profile set web environment.API_TOKEN=hush-manual");
-        let output = as_other_client(server, 2, "drift site.yaml");
-        assert_has(&output, &["environment.API_TOKEN", "1 secret not compared (config.user.plain of"]);
-        assert!(!output.contains("hush"), "{output}");
-
-        // The digests are those of the last client that has applied the files.
-        as_other_client(server, 0, "apply site.yaml");
-        as_other_client(server, 0, "drift --require-secrets");
-        server.seedbed(4, "drift --require-secrets");
-        assert_has(&server.seedbed(0, "apply site.yaml"), &["nothing to change", "one history.key"]);
-
-        // A client that cannot keep a key leaves no digests.
+        assert_eq!(as_other_client(server, 0, "drift").trim(), "No drift at revision 1");
         server.sh("lxc profile set web user.plain=hush-manual");
-        server.sh("SEEDBED_CONF=$PWD/key/below seedbed --remote local apply site.yaml");
-        assert_has(&server.seedbed(4, "drift --require-secrets"), &["no digest yet"]);
-        server.seedbed(0, "apply site.yaml");
+        let output = as_other_client(server, 2, "drift");
+        assert!(output.contains("user.plain") && !output.contains("hush"), "{output}");
+        as_other_client(server, 0, "apply site.yaml");
+        server.seedbed(0, "drift");
+        server.sh("test ! -e other/history.key; test ! -e .config/seedbed/history.key");
+        let key = server.sh("lxc config get user.seedbed.key");
+        for command in ["export", "status -f json", "plan site.yaml -f json"] {
+            assert!(key.len() > 64 && !server.seedbed(0, command).contains(key.trim()), "{command}");
+        }
+
+        // The digests are of a key that is gone.
+        server.sh("lxc config unset user.seedbed.key");
+        assert_has(&server.seedbed(0, "status -q"), &["warning: 2 secrets not compared", "another client's key"]);
+        assert!(!server.seedbed(0, "status profile/default").contains("not compared"));
+        assert_has(&server.seedbed(4, "drift -f json"), &["uncompared_secrets", "other-key"]);
+        assert_has(&server.seedbed(0, "apply site.yaml"), &["nothing to change"]);
+        as_other_client(server, 0, "drift");
 
         // Earlier releases record no digests of secrets.
         let mut record = inventory(server);
         record["objects"]["profile/web"].as_object_mut().expect("an entry").remove("secrets").expect("digests");
         store_inventory(server, &record);
-        assert_has(&server.seedbed(4, "drift --require-secrets"), &["no digest yet", "seedbed apply PATH"]);
+        assert_has(&server.seedbed(4, "drift"), &["no digest yet", "seedbed apply PATH"]);
         assert_has(&server.seedbed(0, "apply site.yaml"), &["nothing to change"]);
-        server.seedbed(0, "drift --require-secrets");
+        server.seedbed(0, "drift");
         assert_eq!(inventory(server)["revision"], record["revision"]);
     });
 }
@@ -144,11 +138,11 @@ fn a_password_within_a_value_has_only_a_keyed_digest() {
         let (first_digests, first_generation) = (digests(), generation());
         server.apply(&manifest("hush-2"), "");
         assert_eq!((digests(), generation()), (first_digests, first_generation));
-        server.seedbed(0, "drift --require-secrets");
+        server.seedbed(0, "drift");
         // The new password was no repair, so it can be rolled back.
         server.seedbed(0, "rollback");
         assert_eq!(server.sh("lxc profile get web user.db").trim(), url("hush-1"));
-        server.seedbed(0, "drift --require-secrets");
+        server.seedbed(0, "drift");
         server.write("site.yaml", &manifest("hush-1"));
 
         server.sh(&format!("lxc profile set web user.db={}", url("hush-manual")));
@@ -157,10 +151,9 @@ fn a_password_within_a_value_has_only_a_keyed_digest() {
             assert_has(&output, &["config.user.db", "files./etc/app.conf"]);
             assert!(!output.contains("hush") && !output.contains("user-data"), "{output}");
         }
-        assert_has(&as_other_client(server, 4, "drift --require-secrets"), &["3 secrets not compared"]);
         assert!(!server.apply(&manifest("hush-1"), "").contains("hush"));
 
-        // A client without the key sees every change outside of the secret parts.
+        // The digest without a key shows every change outside of the secret parts.
         server.sh("lxc profile set web user.db=postgres://app:hush-1@other/app");
         assert_has(&as_other_client(server, 2, "drift"), &["config.user.db"]);
         server.apply(&manifest("hush-1"), "");
@@ -170,10 +163,10 @@ fn a_password_within_a_value_has_only_a_keyed_digest() {
         let mut record = inventory(server);
         record["objects"]["profile/web"]["digests"]["config"]["user.db"] = released.as_str().into();
         store_inventory(server, &record);
-        assert_has(&as_other_client(server, 0, "drift"), &["2 secrets not compared"]);
+        as_other_client(server, 0, "drift");
         assert_has(&server.apply(&manifest("hush-1"), ""), &["nothing to change"]);
         assert!(!inventory(server).to_string().contains(&released));
-        server.seedbed(0, "drift --require-secrets");
+        server.seedbed(0, "drift");
     });
 }
 
@@ -203,7 +196,7 @@ fn an_apply_accepts_the_stored_value_of_a_secret_that_is_listed_without_one() {
         server.seedbed(0, "apply site.yaml --only profile/other");
         server.seedbed(2, "drift");
         server.apply(manifest, "");
-        server.seedbed(0, "drift --require-secrets");
+        server.seedbed(0, "drift");
     });
 }
 
@@ -223,7 +216,7 @@ fn drift_is_compared_with_merged_values() {
                 manifest(policy, "user.a: two, user.token: hush-2, user.password: hush-2", "source: /srv, path: /mnt")
                     .replace("devices: {", "devices: {own: {type: disk, source: /srv, path: /own}, ");
             server.apply(&merged, option);
-            server.seedbed(0, "drift --require-secrets");
+            server.seedbed(0, "drift");
             for name in ["user.a", "user.token", "user.password"] {
                 server.sh(&format!("lxc profile set web {name}=one"));
                 server.seedbed(0, &format!("apply site.yaml other.yaml {option} --exclude profile/web"));
@@ -232,7 +225,7 @@ fn drift_is_compared_with_merged_values() {
                     assert!(output.contains(name) && !output.contains("hush"), "{output}");
                 }
                 server.apply(&merged, option);
-                server.seedbed(0, "drift --require-secrets");
+                server.seedbed(0, "drift");
             }
             server.sh("lxc profile set web user.b=two");
             assert_has(&server.seedbed(2, "drift"), &["user.b"]);
@@ -240,7 +233,7 @@ fn drift_is_compared_with_merged_values() {
             // A declaration ends the merge, and leaves its other keys to whoever changes them.
             server.apply(&manifest("apply: override,", first, "source: /srv, path: /srv"), "");
             server.sh("lxc profile set web user.token=hush-manual");
-            server.seedbed(0, "drift --require-secrets");
+            server.seedbed(0, "drift");
             server.sh("lxc profile delete web");
             server.seedbed(0, "remote release");
         }
@@ -252,7 +245,7 @@ fn merged_values_add_up_and_return_with_a_rollback() {
     with(|server| {
         let manifest = |config: &str| format!("profiles: [{{name: web, config: {{{config}}}}}]");
         let assert_compares = |name: &str, value: &str| {
-            server.seedbed(0, "drift --require-secrets");
+            server.seedbed(0, "drift");
             server.sh(&format!("lxc profile set web {name}=manual"));
             assert_has(&server.seedbed(2, "drift"), &[name]);
             server.sh(&format!("lxc profile set web {name}={value}"));
@@ -334,21 +327,23 @@ fn a_killed_apply_that_changes_only_a_secret_is_settled_with_its_key_and_without
 
         // The server has taken the secret.
         assert_has(&server.seedbed(0, "history"), &["unfinished: 1 "]);
-        server.seedbed(0, "drift --require-secrets");
-        // Another client allows for both values.
-        assert_has(&as_other_client(server, 0, "history"), &["unfinished: 1 "]);
-        as_other_client(server, 4, "drift --require-secrets");
+        server.seedbed(0, "drift");
+        // A client without the key allows for both values.
+        server.sh("lxc config get user.seedbed.key >saved; lxc config unset user.seedbed.key");
+        assert_has(&server.seedbed(0, "history"), &["unfinished: 1 "]);
+        server.seedbed(4, "drift");
+        server.sh("lxc config set user.seedbed.key=$(cat saved)");
 
         // The server has not taken it.
         server.sh("lxc profile set web environment.API_TOKEN=hush-first");
         assert!(!server.seedbed(0, "history").contains("unfinished"));
-        server.seedbed(0, "drift --require-secrets");
+        server.seedbed(0, "drift");
         for status in [server.seedbed(4, "status"), as_other_client(server, 4, "status")] {
             assert!(status.lines().any(|line| line.contains("profile/web") && line.contains("killed")), "{status}");
         }
 
         as_other_client(server, 0, "apply site.yaml");
-        as_other_client(server, 0, "drift --require-secrets");
+        as_other_client(server, 0, "drift");
         assert_eq!(server.sh("lxc profile get web environment.API_TOKEN").trim(), "hush-second");
     });
 }

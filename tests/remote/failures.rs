@@ -93,7 +93,7 @@ fn a_server_that_does_not_answer_is_unknown() {
 fn an_inventory_that_cannot_be_read_is_never_overwritten() {
     with(|server| {
         server.apply("profiles: [{name: web}]", "");
-        for (record, cause) in [("{\"format\":2}", "a newer version"), ("{", "EOF")] {
+        for (record, cause) in [("{\"format\":4}", "a newer version"), ("{", "EOF")] {
             server.sh(&format!("lxc profile set seedbed-inventory 'user.seedbed.record={record}'"));
             assert_has(&server.seedbed(5, "apply site.yaml"), &[cause, "seedbed remote release"]);
         }

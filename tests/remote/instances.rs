@@ -190,14 +190,8 @@ instances: [{{name: first, image: tiny, state: running, profiles: [default, app]
         server.write("site.yaml", &renamed.replace("image: tiny", "image: newer"));
         assert_has(&server.seedbed(1, "apply site.yaml"), &["SB061", "rebuild: allow"]);
         let rebuilt = renamed.replace("image: tiny", "image: newer, rebuild: allow");
-        if server.is_incus {
-            server.apply(&rebuilt, "");
-            assert_eq!(server.sh("lxc exec second -- cat /etc/alias"), "newer\n");
-        } else {
-            server.write("site.yaml", &rebuilt);
-            assert_has(&server.seedbed(1, "apply site.yaml"), &["SB085", "cannot rebuild"]);
-            server.sh("lxc exec second -- ls /root/kept");
-        }
+        server.apply(&rebuilt, "");
+        assert_eq!(server.sh("lxc exec second -- cat /etc/alias"), "newer\n");
     });
 }
 

@@ -125,7 +125,7 @@ storage_bucket_keys:
         assert!(!shown.contains("hush-"), "{shown}");
 
         server.apply("storage_buckets: [{name: later, pool: data}]", "");
-        assert_has(&server.seedbed(1, "apply --revision 2"), &["buckets/later", "may contain data"]);
+        assert_has(&server.seedbed(0, "apply --revision 2"), &["buckets/later", "may contain data"]);
         server.write("wrong.yaml", "storage_buckets: [{name: b2, pool: data}]");
         assert_has(&server.seedbed(1, "plan wrong.yaml"), &["3 to 63"]);
 

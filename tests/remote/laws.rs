@@ -42,6 +42,7 @@ fn content(server: &Server) -> BTreeMap<String, Value> {
         match value {
             Value::Object(map) => {
                 map.retain(|name, _| !OWN.contains(&name.as_str()) && !name.starts_with("volatile."));
+                map.remove("user.seedbed.key");
                 map.values_mut().for_each(strip);
             }
             Value::Array(items) => items.retain(|item| !item.as_str().is_some_and(|role| role.starts_with("database"))),

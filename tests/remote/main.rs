@@ -11,6 +11,7 @@ mod failures;
 mod formation;
 mod images;
 mod instances;
+mod kept;
 mod keys;
 mod kinds;
 mod laws;

@@ -20,6 +20,7 @@ fn data_is_not_deleted_to_make_way() {
         let site = |instances: &str| {
             format!(
                 "{POOL}
+config: {{storage.keep_deleted: '0'}}
 projects: [{{name: shop, config: {{limits.instances: 1}}}}]
 profiles: [{{name: default, project: shop, devices: {{{ROOT}}}}}]
 instances: [{instances}]"

@@ -26,7 +26,8 @@ instances:
             "lxc copy replaced copy; lxc delete replaced; lxc init tiny replaced -p app; lxc profile copy app mine",
         );
         assert_has(&server.apply(kept, PRUNING), &["profile/app is no longer declared, but stays"]);
-        assert_eq!(server.sh("lxc list --format csv --columns n"), "copy\nreplaced\n");
+        assert_eq!(server.live("lxc list --format csv --columns n"), "copy\nreplaced\n");
+        server.sh("for id in $(seedbed --remote local kept list -f csv | cut -d, -f1); do seedbed --remote local kept delete $id --yes; done");
         server.sh("lxc delete copy replaced; lxc profile device remove mine root eth0");
         server.apply(kept, PRUNING);
         for path in ["profiles/app", "projects/shop", "storage-pools/data", "network-acls/web", "networks/br0"] {

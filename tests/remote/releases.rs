@@ -29,7 +29,9 @@ fn load_inventory(server: &Server, name: &str) {
 
 /// Checks owners, declarations, secret marks and the history. It prunes with a part of `site`.
 fn assert_manages(server: &Server, site: &str) {
-    server.seedbed(0, "drift");
+    // Only the newest of these releases has recorded digests of secrets.
+    let (code, said) = server.try_on(1, "seedbed --remote local drift");
+    assert!(said.contains("No drift") && code == if said.contains("no digest yet") { 4 } else { 0 }, "{said}");
     assert_has(&server.seedbed(0, "history"), &["recorded"]);
     assert_has(&server.seedbed(5, "apply site.yaml"), &["belongs to the source `site`"]);
     assert!(!server.seedbed(0, "export --with-sources").contains("hidden"));
@@ -101,7 +103,8 @@ fn with_applies(release: &str, test: impl FnOnce(&Server)) {
             // The inventory knows an instance by its UUID.
             let recorded: Value = serde_json::from_str(&server.read(&inventory)).expect("an inventory");
             let uuid = recorded["objects"]["instance/released"]["uuid"].as_str().expect("a UUID");
-            server.sh(&format!("cp {key} {KEY}; lxc config set released volatile.uuid={uuid}"));
+            server.sh("lxc config unset user.seedbed.key");
+            server.sh(&format!("install -D {key} {KEY}; lxc config set released volatile.uuid={uuid}"));
         }
         test(server);
     });
@@ -126,7 +129,12 @@ fn assert_uses_the_records_of(release: &str) {
     with_applies(release, |server| {
         load_inventory(server, &format!("{release}/inventory-*.json"));
         assert_has(&server.seedbed(4, "status"), &["instance/refused", "the last apply has failed"]);
-        server.seedbed(0, "apply --revision 2");
+        // The next apply of the client with the file puts its records under a key on the server.
+        let as_colleague = "SEEDBED_CONF=$PWD/other seedbed --remote local apply --revision 2";
+        assert_has(&server.try_on(1, as_colleague).1, &["that client's `history.key`"]);
+        server.write("other.yaml", "profiles: [{name: default}]");
+        server.seedbed(0, "apply other.yaml --merge");
+        server.sh(as_colleague);
         let config = &server.get("/1.0/profiles/web?project=shop")["config"];
         assert_eq!(*config, json!({"limits.cpu": "1", "user.licence": "expired"}));
 

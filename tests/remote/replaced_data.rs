@@ -20,7 +20,7 @@ fn a_volume_that_was_replaced_by_hand_is_not_pruned() {
         server.sh("lxc storage volume delete data recreated; lxc storage volume create data recreated");
         server.sh("lxc storage volume delete data copied; lxc storage volume copy data/same data/copied");
         server.apply(POOL, PRUNING);
-        let left = server.sh("lxc storage volume list data");
+        let left = server.live("lxc storage volume list data");
         assert!(left.contains("recreated") && left.contains("copied") && !left.contains("same"), "{left}");
     });
 }
@@ -44,8 +44,8 @@ fn a_rollback_does_not_allow_the_deletion_of_a_later_volume() {
         server.apply(&format!("{POOL}{VOLUME}"), PRUNING);
         server.apply(POOL, PRUNING);
         server.sh("lxc storage volume create data v");
-        assert_has(&server.seedbed(0, "rollback"), &["a controller of the source `site`"]);
-        assert_has(&server.apply(POOL, PRUNING), &["it may contain data"]);
+        assert_has(&server.seedbed(0, "rollback"), &["another object has its name, and its data is kept"]);
+        assert_has(&server.apply(POOL, PRUNING), &["nothing to change"]);
         server.sh("lxc storage volume show data v");
     });
 }
@@ -110,7 +110,7 @@ fn an_instance_that_was_replaced_before_any_start_is_not_pruned() {
         server.apply(&format!("{POOL}instances: [{{name: same, {fields}}}, {{name: other, {fields}}}]"), PRUNING);
         server.sh("lxc delete other; lxc init tiny other --storage data");
         server.apply(POOL, PRUNING);
-        assert_eq!(server.sh("lxc list --format csv --columns n"), "other\n");
+        assert_eq!(server.live("lxc list --format csv --columns n"), "other\n");
     });
 }
 
@@ -130,7 +130,7 @@ fn a_creation_whose_result_no_apply_has_seen_is_pruned_only_after_another_declar
         assert_has(&server.apply(POOL, PRUNING), &["it may contain data"]);
         server.apply(&format!("{POOL}{VOLUME}"), PRUNING);
         server.apply(POOL, PRUNING);
-        assert_eq!(server.sh("lxc storage volume list data --format csv"), "");
+        assert_eq!(server.live("lxc storage volume list data --format csv"), "");
     });
 }
 
@@ -151,7 +151,7 @@ fn an_adoption_that_fails_its_check_allows_the_deletion_of_its_own_instance_only
                 {meanwhile}; ! wait $!"
             ));
             server.apply(POOL, PRUNING);
-            assert_eq!(server.sh("lxc list --format csv --columns n"), left);
+            assert_eq!(server.live("lxc list --format csv --columns n"), left);
         }
     });
 }

@@ -28,11 +28,11 @@ fn a_rollback_restores_values_names_and_secrets_and_keeps_data() {
         server.seedbed(0, "drift");
 
         server.apply(&format!("{BASE}storage_volumes: [{{name: later, pool: data}}]"), "");
-        assert_has(&server.seedbed(1, "apply --revision 1"), &["later", "may contain data"]);
+        assert_has(&server.seedbed(0, "apply --revision 1"), &["later", "may contain data"]);
         assert_has(&server.seedbed(1, "apply --revision 99"), &["no revision 99"]);
-        let (code, output) = server.try_on(1, "SEEDBED_CONF=$PWD/elsewhere seedbed --remote local apply --revision 1");
-        assert_eq!(code, 1, "{output}");
-        assert_has(&output, &["history.key"]);
+        server
+            .sh("lxc storage volume delete data later; SEEDBED_CONF=$PWD/elsewhere seedbed --remote local rollback 2");
+        assert_eq!(server.get("/1.0/profiles/web")["config"]["user.token"], "hush-two");
     });
 }
 
@@ -47,14 +47,7 @@ fn a_client_warns_of_what_it_cannot_guarantee() {
         assert_has(&server.apply(&first, "--source site"), &["recorded in the project shop"]);
         server.apply(&site("two"), "--source site");
         assert_has(&server.seedbed(0, "rollback"), &["a controller of the source `site`"]);
-        server.write("last.yaml", &site("one"));
-        let shown =
-            server.sh("SEEDBED_CONF=$PWD/elsewhere seedbed --remote local apply last.yaml --source site --prune 2>&1");
-        assert_has(&shown, &["one history.key"]);
-        assert!(!shown.contains("recreated by hand"), "{shown}");
-        server.write("last.yaml", &site("three"));
-        let shown = server.sh("SEEDBED_CONF=$PWD/last.yaml/below seedbed --remote local apply last.yaml --source site");
-        assert_has(&shown, &["cannot be rolled back later", "below/history.key"]);
+        assert!(!server.apply(&site("one"), "--source site --prune").contains("recreated by hand"));
         assert_has(&server.apply("config: {core.remote_token_expiry: 5m}", ""), &["`m` means months"]);
     });
 }

@@ -216,6 +216,12 @@ impl Server {
         serde_json::from_str(&self.sh(&format!("lxc query '{path}'"))).expect("JSON")
     }
 
+    /// The lines of a listing, without those of kept data.
+    #[track_caller]
+    pub fn live(&self, listing: &str) -> String {
+        self.sh(listing).split_inclusive('\n').filter(|line| !line.contains("seedbed-kept-")).collect()
+    }
+
     pub fn has(&self, path: &str) -> bool {
         self.try_on(1, &format!("lxc query '{path}'")).0 == 0
     }

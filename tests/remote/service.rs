@@ -42,12 +42,12 @@ fn files_are_written_repaired_and_deleted() {
         assert_has(&shown, &["files./etc/app/conf"]);
         shown += &server.apply(&site("good2", ""), "");
         assert_eq!(inside("stat -c %a /etc/app/key; cat /etc/app/conf"), "600\ngood2");
-        server.seedbed(0, "drift --require-secrets");
+        server.seedbed(0, "drift");
         inside("echo hush-guest >/etc/app/key");
         shown += &server.seedbed(2, "drift");
         assert_has(&shown, &["files./etc/app/key.secret"]);
         shown += &server.apply(&site("good2", ""), "");
-        server.seedbed(0, "drift --require-secrets");
+        server.seedbed(0, "drift");
         server.write(
             "renamed.yaml",
             &site("good2", "").replace("svc-web\n  count: 2", "svc-web\n  renamed_from: svc-web-1"),
@@ -361,15 +361,13 @@ instances:
 }
 
 #[test]
-fn a_command_with_a_secret_is_not_recorded_in_the_inventory() {
+fn the_inventory_has_a_command_encrypted_and_another_client_runs_it() {
     with(|server| {
         server.import_image("tiny");
-        let file = |password: &str| {
-            format!("/own: {{content: x, delete: allow, on_change: [reload, '--password={password}']}}")
-        };
-        server.write("site.yaml", &site("good", &file("hush")));
-        assert_has(&server.seedbed(1, "apply site.yaml"), &["which has `delete: allow` and a secret"]);
-        server.write("site.yaml", &site("good", &file("$PASSWORD")));
-        assert_has(&server.seedbed(2, "plan site.yaml"), &["readers of the inventory will see"]);
+        server.apply(&site("good", "/own: {content: x, delete: allow, on_change: [sh, -c, 'echo hush >>/ran']}"), "");
+        assert!(!server.get("/1.0/profiles/seedbed-inventory").to_string().contains("hush"));
+        server.write("site.yaml", &site("good", ""));
+        server.sh("SEEDBED_CONF=$PWD/other seedbed --remote local apply site.yaml");
+        assert_eq!(server.sh("lxc exec svc-web-1 -- sh -c 'test ! -e /own && cat /ran'"), "hush\n");
     });
 }

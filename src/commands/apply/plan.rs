@@ -52,7 +52,7 @@ pub async fn whole(invocation: &Invocation, session: &Session) -> Result<Plan, F
             Ok(mut plan) => {
                 plan.notes.extend_from_slice(&invocation.reference_notes);
                 plan.notes.extend_from_slice(&invocation.not_in_force);
-                plan.notes.extend(rollback_warnings(&plan, invocation, session));
+                plan.notes.extend(rollback_warnings(&plan, invocation));
                 if invocation.rollback.or(invocation.confirm).is_some()
                     && plan.notes.iter().any(|it| it.code == Code::ApplyTooLarge)
                 {

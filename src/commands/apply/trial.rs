@@ -5,7 +5,6 @@ use std::time::Duration;
 use clap::Args;
 use seedbed_model::{Finding, Revision, suggest};
 use seedbed_plan::{Plan, TrialLosses};
-use seedbed_target::Capability;
 use seedbed_target::{TargetError, TrialRollback};
 
 use super::invocation::Invocation;
@@ -40,10 +39,9 @@ impl RollbackArgs {
 }
 
 /// The warnings for a plan that may be rolled back.
-pub fn rollback_warnings(plan: &Plan, invocation: &Invocation, session: &Session) -> Vec<Finding> {
-    let losses = if session.can(Capability::KeepsDeletedData) { TrialLosses::AsPlanned } else { TrialLosses::Roots };
-    let mut all =
-        invocation.rollback.or(invocation.confirm).map(|_| plan.rollback_warnings(losses)).unwrap_or_default();
+pub fn rollback_warnings(plan: &Plan, invocation: &Invocation) -> Vec<Finding> {
+    let may_be_rolled_back = invocation.rollback.or(invocation.confirm).is_some();
+    let mut all = if may_be_rolled_back { plan.rollback_warnings(TrialLosses::AsPlanned) } else { Vec::new() };
     all.extend(invocation.rollback.into_iter().flat_map(|time| plan.too_slow_for(time, &invocation.desired)));
     all
 }

@@ -13,17 +13,19 @@ use crate::apply::from_backups::{SiteRestore, SiteRestoreArgs};
 use crate::apply::remote_plan::{self, RemotePlan};
 use crate::apply::{self, ApplySelection, How, Invocation, RollbackArgs, saved};
 use crate::duration;
-use crate::session::Session;
+use crate::session::{Session, failure};
 use crate::site::{self, LocalSites, server};
 use seedbed_gitops::open_git_operation;
+use seedbed_kinds::data::DataId;
 use seedbed_kinds::records::history::checked_reason;
 use seedbed_model::{Code, Revision, suggest};
-use seedbed_plan::Summary;
-use seedbed_target::Capability;
+use seedbed_plan::{Action, Plan, PlannedChange, Summary, some_of};
+use seedbed_target::{Capability, OpenTrials};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::input::Input;
 use seedbed_terminal::layers::LayerArgs;
+use seedbed_terminal::screen::Screen;
 
 /// The arguments of `seedbed apply`.
 #[derive(Args, Debug, Default)]
@@ -70,7 +72,7 @@ pub(super) struct CommitArgs {
     /// How long to wait for the members; the cluster continues after that
     #[arg(long, value_parser = duration::parse, default_value = "60s", value_name = "TIME")]
     timeout: Duration,
-    /// Do not ask, even at a terminal
+    /// Do not ask, even at a terminal; also lets a rollback bring objects back whose data is not kept
     #[arg(short, long)]
     yes: bool,
 }
@@ -111,6 +113,7 @@ pub async fn run(args: &ApplyArgs, session: &Session) -> Result<Exit, Failure> {
         Some(file) => Subject::Saved(file),
         None => Subject::New(Box::new(args.invocation(unsigned.as_ref(), session).await?)),
     };
+    resume(args.revision.is_some(), session).await?;
     let (mut plan, title) = match &subject {
         Subject::Saved(file) => (file.check(session).await?, file.title()),
         Subject::New(invocation) => (apply::plan(invocation, session).await?, invocation.title.as_str()),
@@ -126,6 +129,9 @@ pub async fn run(args: &ApplyArgs, session: &Session) -> Result<Exit, Failure> {
     };
     if let Some(site) = &site {
         site.show(session).await?;
+    }
+    if args.revision.is_some() && !args.commit.yes {
+        check_data_returns(&plan, session)?;
     }
     if !plan.is_empty() && !args.commit.yes && !is_wanted() {
         screen.say("Nothing was changed.");
@@ -156,6 +162,35 @@ pub async fn run(args: &ApplyArgs, session: &Session) -> Result<Exit, Failure> {
         Some(until) => confirm::ask(until, !args.commit.yes, exit, session).await,
         None => Ok(exit),
     }
+}
+
+/// Ends what other clients have left open. A rollback undoes an open trial by itself.
+async fn resume(is_rollback: bool, session: &Session) -> Result<(), Failure> {
+    let trials = if is_rollback { OpenTrials::Leave } else { OpenTrials::End };
+    if let Some(undone) = session.target().resume(trials).await.map_err(failure)? {
+        session.screen.say(&format!("warning: an earlier apply was rolled back: {}", undone.rollback.cause));
+    }
+    Ok(())
+}
+
+/// Says that a rollback brings objects back without their data, and refuses that if nobody can be asked.
+fn check_data_returns(rollback: &Plan, session: &Session) -> Result<(), Failure> {
+    let begins_empty = |change: &&PlannedChange| {
+        let gets_new_files = change.action == Action::Create && DataId::applies_to(&change.key) || change.is_rebuild();
+        gets_new_files && change.kept_data().is_none()
+    };
+    let keys = some_of(rollback.changes.iter().filter(begins_empty).map(|change| change.key.to_string()));
+    if keys.is_empty() {
+        return Ok(());
+    }
+    let text = format!("the rollback finds no kept data for {keys}, which would return without the earlier files");
+    if is_at_terminal() {
+        Screen { is_quiet: false, ..session.screen }.say(&format!("warning: {text}"));
+        return Ok(());
+    }
+    Err(Failure::new(Exit::Refused, text)
+        .untouched("Nothing was changed.")
+        .hint("to roll back all the same, add --yes"))
 }
 
 /// Applies what an apply has left out for a silent member, if that answers in time. The result has the changes of both.
@@ -250,9 +285,13 @@ fn reason(text: &str) -> Result<String, String> {
     checked_reason(text).map(str::to_owned)
 }
 
+fn is_at_terminal() -> bool {
+    std::io::stdin().is_terminal() && std::io::stderr().is_terminal()
+}
+
 // Only a person at a terminal is asked. A script has decided before.
 pub(crate) fn is_wanted() -> bool {
-    if !std::io::stdin().is_terminal() || !std::io::stderr().is_terminal() {
+    if !is_at_terminal() {
         return true;
     }
     let _ = std::io::stderr().write_all(b"Apply this? (yes/no): ");

@@ -38,9 +38,6 @@ pub struct DriftArgs {
     /// A file of expected drift, one entry a line: KEY FIELD [until=2026-12-31] REASON; `*` is any field
     #[arg(long, value_name = "FILE")]
     expect: Option<std::path::PathBuf>,
-    /// Exit with 4 if this client cannot compare a secret of an LXD or Incus, as without the history.key of its apply
-    #[arg(long, conflicts_with_all = ["adopt", "put_back", "write"])]
-    require_secrets: bool,
     /// Accept the manual changes of this object, until a manifest declares it again; not on LXD or Incus
     #[arg(long = "accept", value_name = "KEY", conflicts_with_all = ["paths", "expect", "put_back"])]
     adopt: Option<Key>,
@@ -112,8 +109,7 @@ pub async fn run(args: &DriftArgs, session: &Session) -> Result<Exit, Failure> {
         summarize(&report, &uncompared, set.is_some(), session.screen);
     }
     messages.iter().for_each(|line| session.screen.say(line));
-    let lacks_secrets =
-        args.require_secrets && uncompared.secrets.iter().any(|secret| secret.reason.can_be_corrected());
+    let lacks_secrets = uncompared.secrets.iter().any(|secret| secret.reason.can_be_corrected());
     Ok(match (report.unexpected().next(), report.unknown.is_empty() && !lacks_secrets) {
         (Some(_), _) => Exit::Changes,
         (None, false) => Exit::NotConverged,

@@ -8,6 +8,7 @@ pub mod drift;
 pub mod export;
 pub mod history;
 pub mod hold;
+pub mod kept;
 pub mod plan;
 pub mod protect;
 pub mod remotes;

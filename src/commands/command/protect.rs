@@ -4,6 +4,7 @@ use clap::Args;
 
 use crate::session::{Session, failure};
 use seedbed_api::ManageRequest;
+use seedbed_kinds::data::DataId;
 use seedbed_model::{Key, suggest};
 use seedbed_target::Capability;
 use seedbed_terminal::exit::Exit;
@@ -30,7 +31,7 @@ pub async fn run(args: &ProtectArgs, session: &Session) -> Result<Exit, Failure>
     for key in &args.keys {
         session.screen.say(&match args.off {
             true => format!("{key} can be deleted again"),
-            false if !session.can(Capability::EnforcesProtection) => {
+            false if !session.can(Capability::EnforcesProtection) && !DataId::applies_to(key) => {
                 format!("{key} is protected: Seedbed does not prune it")
             }
             false => format!(

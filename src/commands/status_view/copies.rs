@@ -9,6 +9,7 @@ use seedbed_model::Object;
 use seedbed_status::backups::BackupOverview;
 use seedbed_status::replicas;
 use seedbed_status::time::DisplayTime;
+use seedbed_target::Capability;
 
 /// The state of both.
 pub struct DataCopies {
@@ -19,7 +20,14 @@ pub struct DataCopies {
 impl DataCopies {
     /// The copies of these objects. A client that may not ask for the replicas is shown none.
     pub async fn of(objects: &[Object], session: &Session) -> Self {
-        let replicas = if replicas::is_in_use(objects) { session.client.get(paths::FAILOVER).await.ok() } else { None };
+        let replicas = if !session.can(Capability::ReplicatesInstances) && !objects.is_empty() {
+            let retired = session.target().kept_data().await.ok();
+            retired.map(|retired| ReplicationOverview { retired, ..ReplicationOverview::default() })
+        } else if replicas::is_in_use(objects) {
+            session.client.get(paths::FAILOVER).await.ok()
+        } else {
+            None
+        };
         Self { backups: BackupOverview::of(objects), replicas: replicas.unwrap_or_default() }
     }
 

@@ -50,10 +50,7 @@ pub fn say_uncompared(secrets: &[UncomparedSecret], screen: Screen) {
                 format!("the server has no digest yet. To record it: {}", suggest!("apply PATH"))
             }
             UncomparedReason::OtherKey => {
-                format!(
-                    "this client lacks the history.key of the last apply. Copy that file, or run: {}",
-                    suggest!("plan PATH")
-                )
+                format!("its digest was made with another client's key. To replace it: {}", suggest!("apply PATH"))
             }
             UncomparedReason::HiddenByServer => "the server does not show its value".to_owned(),
         };

@@ -50,6 +50,11 @@ fn stops_without_permission(change: &PlannedChange, desired: &Desired) -> bool {
         && desired.objects.get(&change.key).is_some_and(forbids_restart)
 }
 
+/// What a severe change would stop or replace.
+fn interrupted(change: &PlannedChange) -> String {
+    if change.is_rebuild() { "the instance, to rebuild it".to_owned() } else { change.restarts.clone() }
+}
+
 /// Why a repair leaves an object out.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Withheld {
@@ -230,10 +235,10 @@ impl<S> RoundState<S> {
         for change in &plan.changes {
             let streak = self.objects.streak(change);
             let is_of_set = self.is_newest && (is_deferred || streak.is_some_and(|it| it.has_failed));
-            let is_severe = interrupts(change) || stops_without_permission(change, desired);
+            let is_severe = interrupts(change) || change.is_rebuild() || stops_without_permission(change, desired);
             let why = match streak.filter(|it| now < it.next()) {
                 _ if refused.contains(&change.key) || !change.barred.is_empty() => Some(Withheld::Refused),
-                _ if is_severe && !is_of_set => Some(Withheld::Interrupts(change.restarts.clone())),
+                _ if is_severe && !is_of_set => Some(Withheld::Interrupts(interrupted(change))),
                 Some(attempt) if attempt.has_failed => Some(Withheld::Failed),
                 Some(attempt) => Some(Withheld::KeepsEnding(attempt.count, attempt.next())),
                 None => change.depends_on.iter().find(|key| missing.contains(key)).cloned().map(Withheld::Needs),

@@ -97,6 +97,12 @@ impl HealthTracker {
         }
     }
 
+    /// A check that has passed until now.
+    pub fn healthy(policy: ProbePolicy, now: Instant) -> Self {
+        let report = CheckReport { state: HealthState::Healthy, needs_restart: false };
+        Self { report, excused_until: now, ..Self::new(policy, now) }
+    }
+
     /// How the instance is checked.
     pub fn policy(&self) -> &ProbePolicy {
         &self.policy

@@ -181,12 +181,15 @@ impl KeptData {
         Some(Self { retirement: Some(retirement), ..self.clone() })
     }
 
-    /// Whether only the default time keeps it. Such data refuses nothing: it goes with its pool or its member, and another
-    /// object may take its name.
+    /// Whether only the default time keeps it. Such data refuses no manifest: another object may take its name.
+    pub fn gives_way(&self) -> bool {
+        let is_default = |retirement: &Retirement| retirement.has_default_time && retirement.after_apply_ms.is_none();
+        self.retirement.as_ref().is_some_and(is_default)
+    }
+
+    /// Whether it also is at rest, so that it goes with a pool or a member that a person removes.
     pub fn is_kept_by_default(&self) -> bool {
-        let Some(retirement) = &self.retirement else { return false };
-        let is_at_rest = matches!(self.stage, KeptStage::Kept | KeptStage::Deleting);
-        is_at_rest && retirement.has_default_time && retirement.after_apply_ms.is_none()
+        self.gives_way() && matches!(self.stage, KeptStage::Kept | KeptStage::Deleting)
     }
 
     /// Whether the collector has yet to set aside the files of a [forgotten](Retirement::is_forgotten) object.

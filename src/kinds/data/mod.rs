@@ -27,7 +27,8 @@ pub use order::{DataFate, DeletionOrder, DeletionOrders, OverwriteOrder};
 pub use ordered::{FilesGivenUp, destination};
 pub use restore::{KeptRestore, KeptUse};
 pub use retention::{
-    DEFAULT_RETENTION, KEEP_DELETED, OPEN_APPLY_KINDS, keeps_nothing, open_applies, read_retention, retention,
+    DEFAULT_RETENTION, KEEP_DELETED, OPEN_APPLY_KINDS, RetentionTime, named_retention, open_applies, read_retention,
+    retention_of_apply,
 };
 pub use root::{DELETE_PROTECTION, OtherInstance, RootOrigin, machine_name};
 pub use root_image::{EarlierImage, IMAGE_KEYS, RootImage, without_image_keys};

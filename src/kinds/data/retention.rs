@@ -10,8 +10,9 @@ use seedbed_model::{ClusterState, Key, Spec, read_duration};
 /// The server key with that time.
 pub const KEEP_DELETED: &str = "storage.keep_deleted";
 
-/// Without that key, how long the data that an open apply has held stays once the apply is final.
-pub const DEFAULT_RETENTION: Duration = Duration::from_secs(24 * 3600);
+/// Without that key, how long the data stays that an apply gives up.
+pub const DEFAULT_RETENTION: Duration = Duration::from_secs(7 * 24 * 3600);
+const DEFAULT_TEXT: &str = "7d";
 
 const TIME: RangeInclusive<Duration> = Duration::from_secs(1)..=Duration::from_secs(365 * 24 * 3600);
 
@@ -23,17 +24,37 @@ pub fn read_retention(text: &str) -> Option<Duration> {
     read_duration(text).filter(|time| time.is_zero() || TIME.contains(time))
 }
 
-/// The longest time in these server configurations, with its text; `None` unless one is above zero. An entry that changes the
-/// key has two configurations.
-pub fn retention<'a>(servers: impl IntoIterator<Item = &'a Spec>) -> Option<(Duration, &'a str)> {
-    let values = servers.into_iter().filter_map(retention_text);
-    let longest = values.filter_map(|text| Some((read_retention(text)?, text))).max();
-    longest.filter(|(time, _)| !time.is_zero())
+/// How long data is kept.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct RetentionTime<'a> {
+    /// The time.
+    pub time: Duration,
+    /// The same as a configuration has it.
+    pub text: &'a str,
+    /// Whether nobody has asked for it.
+    pub is_default: bool,
 }
 
-/// Whether a server configuration names a time of zero, which turns [`DEFAULT_RETENTION`] off.
-pub fn keeps_nothing(server: &Spec) -> bool {
-    retention_text(server).and_then(read_retention) == Some(Duration::ZERO)
+/// The time for what a request by hand replaces; `None` unless the key has one above zero. The longer one of the server's
+/// configurations before and after the entry counts.
+pub fn named_retention<'a>(servers: [Option<&'a Spec>; 2]) -> Option<RetentionTime<'a>> {
+    longest(servers.into_iter().filter_map(|server| named_time(server?)))
+}
+
+/// The same for what an apply gives up, which a configuration without the key keeps too.
+pub fn retention_of_apply<'a>(servers: [Option<&'a Spec>; 2]) -> Option<RetentionTime<'a>> {
+    let default = RetentionTime { time: DEFAULT_RETENTION, text: DEFAULT_TEXT, is_default: true };
+    longest(servers.into_iter().map(|server| server.and_then(named_time).unwrap_or(default)))
+}
+
+fn longest<'a>(times: impl Iterator<Item = RetentionTime<'a>>) -> Option<RetentionTime<'a>> {
+    let longest = times.max_by_key(|retention| (retention.time, !retention.is_default));
+    longest.filter(|retention| !retention.time.is_zero())
+}
+
+fn named_time(server: &Spec) -> Option<RetentionTime<'_>> {
+    let text = retention_text(server)?;
+    Some(RetentionTime { time: read_retention(text)?, text, is_default: false })
 }
 
 fn retention_text(server: &Spec) -> Option<&str> {
@@ -55,6 +76,19 @@ pub fn open_applies(state: &ClusterState, changed: Option<&Key>) -> Vec<String> 
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn an_apply_keeps_data_unless_both_configurations_say_zero() {
+        let server = |time: &str| Spec::of(&serde_json::json!({"config": {KEEP_DELETED: time}})).expect("a spec");
+        let (unset, zero, hour) = (Spec::default(), server("0"), server("1h"));
+        let text = |before, after| retention_of_apply([Some(before), Some(after)]).map(|retention| retention.text);
+        assert_eq!(text(&unset, &unset), Some("7d"));
+        assert_eq!(read_retention(DEFAULT_TEXT), Some(DEFAULT_RETENTION));
+        assert_eq!(text(&unset, &zero), Some("7d"));
+        assert_eq!(text(&zero, &hour), Some("1h"));
+        assert_eq!(text(&zero, &zero), None);
+        assert_eq!(named_retention([Some(&unset), None]), None);
+    }
 
     #[test]
     fn the_time_has_a_unit_and_bounds() {

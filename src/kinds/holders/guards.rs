@@ -9,7 +9,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use crate::backups::KEEP;
-use crate::data::{DELETE_PROTECTION, KEEP_DELETED, read_retention};
+use crate::data::{DEFAULT_RETENTION, DELETE_PROTECTION, KEEP_DELETED, read_retention};
 use crate::instance::{Instance, InstanceSpec, expanded};
 use crate::registry::Resource as _;
 use seedbed_model::{ClusterState, Config, Object, Spec, read_bool};
@@ -103,9 +103,8 @@ fn is_rule(key: &str) -> bool {
     [KEEP, KEEP_DELETED].contains(&key) || OF_COPIES.iter().any(|start| key.starts_with(start))
 }
 
-/// Without the key, only the data of open applies is kept, which is more than with a time of zero.
 fn time_kept(server: &Config) -> Duration {
-    server.value(KEEP_DELETED).and_then(read_retention).unwrap_or(Duration::from_millis(1))
+    server.value(KEEP_DELETED).and_then(read_retention).unwrap_or(DEFAULT_RETENTION)
 }
 
 fn without_config(spec: &Spec) -> Spec {

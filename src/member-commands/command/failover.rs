@@ -5,11 +5,11 @@ use hyper::Method;
 use serde_json::{Value, json};
 
 use super::backup::stored::report;
-use super::database::consent::ask;
 use crate::instance::{InProject, operate};
 use crate::session::{Session, failure};
 use seedbed_api::paths;
 use seedbed_api::replication::{FailoverPausePost, FailoverPost, FailoverTestPost, ReplicaStatus, ReplicationOverview};
+use seedbed_commands::consent::ask;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::replication::{ReplicatedPart, Replication};
 use seedbed_kinds::storage_pool::StoragePool;

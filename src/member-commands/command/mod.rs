@@ -20,7 +20,6 @@ pub mod image;
 pub mod info;
 pub mod init;
 mod instance_config;
-pub mod kept;
 pub mod launch;
 pub mod lease_guard;
 pub mod list;

@@ -15,9 +15,9 @@ use super::words::ShellWords;
 use crate::{decode, program};
 
 /// The commands that the program `seedbed-lite` has. The daemon writes hints for that program too.
-pub const LITE_COMMANDS: [&str; 18] = [
+pub const LITE_COMMANDS: [&str; 19] = [
     "validate", "render", "plan", "apply", "confirm", "history", "rollback", "watch", "remote", "adopt", "protect",
-    "status", "drift", "hold", "export", "source", "explain", "schema",
+    "status", "drift", "hold", "kept", "export", "source", "explain", "schema",
 ];
 
 /// The limit of a reader's header, whose text is repeated in each hint.

@@ -3,7 +3,7 @@
 use super::merge::is_unset;
 use super::placement::DeclaredConfigs;
 use crate::context::Mode;
-use seedbed_kinds::directives::{self, IMAGE, PRUNE, REBUILD, RENAMED_FROM, RESTART, SECRETS};
+use seedbed_kinds::directives::{self, IMAGE, PRUNE, REBUILD, REBUILD_ON, RENAMED_FROM, RESTART, SECRETS};
 use seedbed_kinds::{self as kinds, secrets};
 use seedbed_model::{CollectMap as _, Declared, Key, MemberName, Object, Spec};
 
@@ -51,11 +51,12 @@ pub fn with_prune(stored: &Object, declared: &Spec) -> Option<Spec> {
 /// A declaration that is merged leaves only its directives, and the image that `rebuild` is about.
 fn with_directives(key: &Key, declared: &Spec, stored: Option<&Object>) -> Option<Spec> {
     let is_declared = |directive: &str| directives::has(key, directive) && declared.0.contains_key(directive);
-    if ![PRUNE, REBUILD, RESTART, SECRETS].into_iter().any(is_declared) {
+    if ![PRUNE, REBUILD, REBUILD_ON, RESTART, SECRETS].into_iter().any(is_declared) {
         return None;
     }
     let mut applied = stored.and_then(|stored| stored.applied.clone()).unwrap_or_default();
-    let is_kept = |field: &str| [PRUNE, REBUILD, RESTART].contains(&field) || field == IMAGE && is_declared(REBUILD);
+    let is_kept =
+        |field: &str| [PRUNE, REBUILD, REBUILD_ON, RESTART].contains(&field) || field == IMAGE && is_declared(REBUILD);
     applied.0.extend(declared.0.clone().into_iter().filter(|(field, _)| is_kept(field)));
     secrets::mark(&mut applied, secrets::marked(declared).map(str::to_owned));
     Some(applied)

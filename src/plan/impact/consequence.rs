@@ -270,7 +270,7 @@ fn replaced_interfaces(
 }
 
 /// The devices of a profile, or those of an instance together with its profiles.
-fn devices(key: &Key, policy: PlacementPolicy, state: &Overlay<'_>) -> BTreeMap<String, Config> {
+pub(super) fn devices(key: &Key, policy: PlacementPolicy, state: &Overlay<'_>) -> BTreeMap<String, Config> {
     let Some(spec) = state.spec(key) else { return BTreeMap::new() };
     if policy == PlacementPolicy::One {
         return spec.read().map(|spec| expanded(key, &spec, state.state()).devices).unwrap_or_default();

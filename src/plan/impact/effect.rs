@@ -4,15 +4,17 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::{consequence, host_power, left_behind};
 use crate::change::{Action, PlannedChange};
+use crate::headline::some_of;
 use crate::overlay::Overlay;
 use crate::read_set;
 use crate::report::Plan;
 use crate::rules::effective;
 use crate::rules::references::{add_references, users};
 use seedbed_kinds as kinds;
+use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::data::KeptData;
 use seedbed_kinds::profile::is_heritable;
-use seedbed_model::{Change, ClusterState, Key, PartialState, ReadSet};
+use seedbed_model::{Change, ClusterState, Code, Finding, Key, PartialState, ReadSet, Severity};
 
 impl PlannedChange {
     /// What is interrupted, in words; empty when nothing is. A new object interrupts nothing.
@@ -104,6 +106,7 @@ impl Plan {
             .flat_map(|change| consequence::of(change, state, &after, host_power::gained(change, state, &after)))
             .collect();
         self.notes.extend(left_behind::warnings(&self, state, &after));
+        self.notes.extend(self.changes.iter().filter_map(|change| lasting_volumes(change, state)));
         self
     }
 }
@@ -127,4 +130,16 @@ pub fn used_by(keys: &[Key]) -> String {
     let part = |(kind, count): (&str, usize)| format!("{count} {}{}", word(kind), if count == 1 { "" } else { "s" });
     let parts: Vec<String> = kinds.into_iter().map(part).collect();
     if parts.is_empty() { String::new() } else { format!("used by {}", parts.join(", ")) }
+}
+
+/// The note for a rebuild of an instance with volumes. The programs of a new image may convert their files.
+fn lasting_volumes(change: &PlannedChange, state: &ClusterState) -> Option<Finding> {
+    let instance = change.is_rebuild().then(|| state.get(&change.stored_key()))??;
+    let devices = consequence::devices(&instance.key, instance.placement_policy, &Overlay::of(state));
+    let volumes = devices.values().filter_map(|device| VolumeName::attached(|key| device.value(key)));
+    let volumes = some_of(volumes.map(|volume| volume.name.to_owned()));
+    let text = format!("{}: a way back restores its root, but does not roll back its volumes: {volumes}", change.key);
+    let warning =
+        Code::NoRollback.warning(text).helping("if the new root may convert their files, take snapshots first");
+    (!volumes.is_empty()).then_some(Finding { severity: Severity::Note, ..warning })
 }

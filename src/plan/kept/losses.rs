@@ -20,8 +20,8 @@ use seedbed_kinds::holders::guards;
 const KEPT_FOR: &str = "kept_for";
 /// In the place of that time in a turn: the root is kept even without the server key.
 pub const ALWAYS: &str = "always";
-/// In the place of that time in a turn: an open apply has stored the turn, so the root gets at least the default time.
-pub(super) const BY_DEFAULT: &str = "default";
+/// In the place of that time in a turn: the root gets at least the default time.
+const BY_DEFAULT: &str = "default";
 
 /// The losses that the author of an entry has accepted.
 #[derive(Clone, Debug, Default)]
@@ -53,6 +53,7 @@ impl AcceptedLosses {
     pub fn of_turn(instance: &Object) -> Self {
         let time = match InstanceTurn::of(&instance.spec).and_then(|turn| turn.kept_for).as_deref() {
             Some(ALWAYS) => return Self::Exchanged(instance.key.clone()),
+            Some(BY_DEFAULT) => Some(data::DEFAULT_RETENTION),
             time => time.and_then(data::read_retention),
         };
         Self::Listed(DataId::of(instance).map(|id| (id, time)).into_iter().collect(), BTreeSet::new())
@@ -109,9 +110,14 @@ impl AcceptedLosses {
 
 impl PlannedChange {
     /// How long the data that it gives up is kept, also as text.
-    pub(crate) fn retention(&self) -> Option<(Duration, &str)> {
+    pub fn retention(&self) -> Option<(Duration, &str)> {
         let text = self.fields.iter().find(|field| field.path == KEPT_FOR)?.after.as_deref()?;
         Some((data::read_retention(text)?, text))
+    }
+
+    /// Takes back the promise to keep its data.
+    pub fn keep_nothing(&mut self) {
+        self.fields.retain(|field| field.path != KEPT_FOR);
     }
 
     /// The data that this change is meant to give up.
@@ -133,9 +139,8 @@ impl Plan {
         AcceptedLosses::Listed(self.changes.iter().filter_map(listed).collect(), disks.collect())
     }
 
-    /// Says of each loss whether a cluster that retires data keeps it. `state` is what the plan was made on.
+    /// Says of each loss how long its data is kept. `state` is what the plan was made on.
     pub fn show_retention(&mut self, state: &ClusterState) {
-        let keeps_nothing = state.get(&Key::server()).is_some_and(|server| data::keeps_nothing(&server.spec));
         for consequence in self.consequences.iter_mut().filter(|consequence| consequence.loses_files()) {
             let change = self.changes.iter().find(|it| it.key == consequence.key);
             let is_there = |it: &&PlannedChange| state.get(&it.stored_key()).is_some_and(|it| !it.is_lost());
@@ -145,27 +150,34 @@ impl Plan {
             consequence.kept_ms = Some(retention.map_or(0, |(time, _)| millis(time)));
             consequence.message += &match retention {
                 Some((_, time)) => format!("; they are kept for {time}"),
-                None if keeps_nothing => "; they are not kept once the apply is final".to_owned(),
-                None => "; they are not kept, except for a day after --rollback or --confirm".to_owned(),
+                None => "; they are not kept once the apply is final".to_owned(),
             };
         }
     }
 
+    /// How long the data is kept that it gives up, as text, and whether that is the default time. `state` is what it was made on.
+    pub(crate) fn retention(&self, state: &ClusterState) -> Option<(String, bool)> {
+        let server = Key::server();
+        let of_server = self.planned_write.changes.iter().filter(|change| subject(change) == Some(&server));
+        let after = Overlay::after(state, of_server);
+        let retention = data::retention_of_apply([state.get(&server).map(|stored| &stored.spec), after.spec(&server)])?;
+        Some((retention.text.to_owned(), retention.is_default))
+    }
+
     /// Stores in each loss how long its data is kept. The key may change before the plan is applied, or before a rebuild has its turn.
     pub(crate) fn promise_retention(&mut self, state: &ClusterState) {
-        let server = Key::server();
-        let after = Overlay::after(state, self.planned_write.changes.iter().filter(|it| subject(it) == Some(&server)));
-        let servers = state.get(&server).map(|it| &it.spec).into_iter().chain(after.spec(&server));
-        let Some(time) = data::retention(servers).map(|(_, text)| text.to_owned()) else { return };
+        let Some((time, is_default)) = self.retention(state) else { return };
         for (planned, change) in self.changes.iter_mut().zip(&mut self.planned_write.changes) {
-            if planned.loss(state).is_none() {
+            if planned.loss(state).is_none() || planned.retention().is_some() {
                 continue;
             }
             planned.fields.push(FieldChange::new(KEPT_FOR, None, Some(time.clone())));
             if let Change::Put(put) = change
+                && put.key == planned.key
                 && let Some(turn) = InstanceTurn::of(&put.spec)
             {
-                InstanceTurn { kept_for: Some(time.clone()), ..turn }.write(&mut put.spec);
+                let kept_for = if is_default { BY_DEFAULT.to_owned() } else { time.clone() };
+                InstanceTurn { kept_for: Some(kept_for), ..turn }.write(&mut put.spec);
             }
         }
     }

@@ -1,6 +1,6 @@
 //! Admits an entry that changes instances or volumes, and adds the records of the data that it retires.
 
-use super::losses::{self, BY_DEFAULT, DataLoss, subject};
+use super::losses::{self, DataLoss, subject};
 use super::{disks, orders};
 use crate::AcceptedLosses;
 use crate::Overlay;
@@ -8,7 +8,7 @@ use crate::membership::has_only_copy;
 use crate::rollback::history::record;
 use crate::rules::references::add_references;
 use seedbed_kinds::data::{DataId, KeptData, KeptRecord, KeptStage, LossCause, Retirement};
-use seedbed_kinds::follow_up::{FollowUp, InstanceTurn};
+use seedbed_kinds::follow_up::FollowUp;
 use seedbed_kinds::hold::{self, Hold};
 use seedbed_kinds::holders;
 use seedbed_kinds::records::confirmation::PendingConfirmation;
@@ -70,8 +70,6 @@ pub fn admit(write: &mut Write, accepted: &AcceptedLosses, state: &ClusterState)
     let terms = RetirementTerms { accepted, before: state, after: &after, at: write.at };
     let retired: Vec<KeptData> =
         losses.iter().filter_map(|loss| terms.record(loss).transpose()).collect::<Result<_, _>>()?;
-    let postponed = terms.postponed_rebuilds(&write.changes);
-    promise_default_time(write, &postponed);
     let remembered: Vec<Change> = retired.iter().chain(&failovers(&write.changes)).map(remember).collect();
     write.changes.extend(retired.iter().map(KeptData::put).chain(remembered));
     orders::add(write, &retired, state);
@@ -104,13 +102,6 @@ struct RetirementTerms<'a> {
 }
 
 impl RetirementTerms<'_> {
-    /// The instances that an open apply rebuilds in a later entry. That apply may be final by then.
-    fn postponed_rebuilds(&self, changes: &[Change]) -> Vec<Key> {
-        let puts = changes.iter().filter_map(|change| if let Change::Put(put) = change { Some(put) } else { None });
-        let rebuilt = puts.filter(|put| InstanceTurn::rebuild_in(&put.spec).is_some()).map(|put| put.key.clone());
-        rebuilt.filter(|key| !data::open_applies(self.after.state(), Some(key)).is_empty()).collect()
-    }
-
     /// The record of a loss; `None` if its files are not kept.
     fn record(&self, loss: &DataLoss<'_>) -> Result<Option<KeptData>, String> {
         let DataLoss { object, cause, request, .. } = *loss;
@@ -121,14 +112,10 @@ impl RetirementTerms<'_> {
         }
         let held_by = if is_planned { data::open_applies(self.after.state(), Some(&object.key)) } else { Vec::new() };
         let servers = [self.before.get(&Key::server()).map(|server| &server.spec), self.after.spec(&Key::server())];
-        let of_key = data::retention(servers.into_iter().flatten()).map(|(time, _)| time);
-        let named_time = of_key.max(self.accepted.promised_time(&loss.id));
-        let keeps_nothing = servers.into_iter().all(|server| server.is_some_and(data::keeps_nothing));
+        let of_key = if is_planned { data::retention_of_apply(servers) } else { data::named_retention(servers) };
+        let time = of_key.map(|retention| retention.time).max(self.accepted.promised_time(&loss.id));
+        let has_default_time = of_key.is_some_and(|retention| retention.is_default && Some(retention.time) == time);
         let is_held = !held_by.is_empty();
-        let promised = InstanceTurn::of(&object.spec).and_then(|turn| turn.kept_for);
-        let was_held = is_planned && cause == LossCause::Rebuilt && promised.as_deref() == Some(BY_DEFAULT);
-        let has_default_time = (is_held || was_held) && named_time.is_none() && !keeps_nothing;
-        let time = if has_default_time { Some(data::DEFAULT_RETENTION) } else { named_time };
         let until = match time {
             Some(time) => Some(self.at.after(time)),
             None if matches!(self.accepted, AcceptedLosses::Exchanged(_)) => None,
@@ -165,18 +152,6 @@ impl RetirementTerms<'_> {
                 fulfilled: None,
             }),
         }))
-    }
-}
-
-/// Notes in the turns of these instances that their roots are kept, unless the plan has promised a time.
-fn promise_default_time(write: &mut Write, instances: &[Key]) {
-    for change in &mut write.changes {
-        if let Change::Put(put) = change
-            && instances.contains(&put.key)
-            && let Some(turn) = InstanceTurn::of(&put.spec).filter(|turn| turn.kept_for.is_none())
-        {
-            InstanceTurn { kept_for: Some(BY_DEFAULT.to_owned()), ..turn }.write(&mut put.spec);
-        }
     }
 }
 

@@ -34,7 +34,7 @@ pub struct Returning<'a> {
 pub fn read(reads: &mut ReadSet, desired: &Desired, known: &PartialState) {
     reads.keys.insert(Key::server());
     reads.kinds.extend(desired.objects.keys().any(DataId::applies_to).then(|| KeptData::KIND.into()));
-    roots::read(reads, &known.state);
+    roots::read(reads, desired, &known.state);
     reads.keys.extend(pruned(&known.state).map(|it| it.kept.object));
     let is_declared =
         |it: &KeptRecord<'_>| desired.objects.iter().any(|(key, declared)| names(key, declared, &it.kept.object));
@@ -82,7 +82,7 @@ fn begins_empty(key: &Key, record: &KeptRecord<'_>, is_meant_empty: bool) -> Opt
     if !is_alike {
         return None;
     }
-    if is_meant_empty || record.kept.is_kept_by_default() {
+    if is_meant_empty || record.kept.gives_way() {
         return Some(Code::LikelyRename.warning(warning));
     }
     Some(refusal(key, id, &format!("it was {earlier}")))
@@ -171,7 +171,7 @@ impl<'a> Returning<'a> {
 
     /// Whether its data is only kept by default, and so must not refuse a manifest.
     pub fn is_kept_by_default(&self) -> bool {
-        self.record.kept.is_kept_by_default()
+        self.record.kept.gives_way()
     }
 
     /// The warning that the object begins without its data.
@@ -258,7 +258,7 @@ impl PlannedChange {
     }
 
     /// The same, and then the earlier root that a returning instance gets.
-    pub(crate) fn all_kept_data(&self) -> impl Iterator<Item = &str> {
+    pub fn all_kept_data(&self) -> impl Iterator<Item = &str> {
         self.fields.iter().filter(|field| field.path == KEPT_DATA_PATH).filter_map(|field| field.after.as_deref())
     }
 }
@@ -277,7 +277,11 @@ impl Plan {
             let Some(turn) = InstanceTurn::of(&put.spec).filter(|turn| turn.rebuild.is_some()) else { continue };
             let root = || match past {
                 Some(past) => roots::of_version(past.object(&planned.key)??, state),
-                None => roots::of_open_apply(state.get(&planned.stored_key())?, turn.rebuild.as_deref()?, state),
+                None => {
+                    let instance = state.get(&planned.stored_key())?;
+                    let declared = put.applied.as_ref().or(instance.applied.as_ref())?;
+                    roots::of_revert(instance, declared, turn.rebuild.as_deref()?, state)
+                }
             };
             let Some(record) = root().filter(|it| put.placements.contains_key(&it.kept.member)) else { continue };
             InstanceTurn { kept: Some(record.id().to_owned()), ..turn }.write(&mut put.spec);

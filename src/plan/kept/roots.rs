@@ -1,19 +1,24 @@
 //! Rebuilds that undo an earlier rebuild. They restore the kept root instead of unpacking the image.
 
 use seedbed_kinds::data::{self, DataId, KeptRecord, KeptRestore, KeptStage, LossCause, last_overwrite};
-use seedbed_kinds::directives::IMAGE;
+use seedbed_kinds::directives::{self, IMAGE, REBUILD};
 use seedbed_kinds::follow_up::InstanceTurn;
+use seedbed_kinds::instance::image_of;
 use seedbed_kinds::records::confirmation::PendingConfirmation;
 use seedbed_kinds::records::trial::Trial;
-use seedbed_model::{Change, ClusterState, Key, Object, Phase, ReadSet, Spec};
+use seedbed_model::{Change, ClusterState, Desired, Key, Object, Phase, ReadSet, Spec};
 
 use crate::change::PlannedChange;
 use crate::export::declare;
 use crate::maintenance::held;
 
-/// Adds the data that an open apply may hold to the read set of a manifest.
-pub(super) fn read(reads: &mut ReadSet, known: &ClusterState) {
-    for record in KeptRecord::all(known).filter(|it| !held_by(it).is_empty()) {
+/// Adds the data that an open apply may hold, and the roots that a revert may get back, to the read set of a manifest.
+pub(super) fn read(reads: &mut ReadSet, desired: &Desired, known: &ClusterState) {
+    let may_rebuild = desired.objects.values().any(|declared| directives::allows(&declared.spec, REBUILD));
+    let is_needed = |record: &KeptRecord<'_>| {
+        !held_by(record).is_empty() || may_rebuild && record.kept.cause() == Some(LossCause::Rebuilt)
+    };
+    for record in KeptRecord::all(known).filter(is_needed) {
         reads.keys.extend([Key::new(KeptRecord::OBJECTS_KIND, record.id()), PendingConfirmation::key()]);
         reads.kinds.insert(Trial::KIND.into());
     }
@@ -81,10 +86,33 @@ pub fn replacing_declaration(was: &Object, state: &ClusterState) -> Option<Spec>
     of_version(was, state)?.objects(state).pop().filter(|then| InstanceTurn::rebuild_in(&then.spec).is_some())?.applied
 }
 
-/// The root of the image with this name that an open apply has replaced. To declare that image again reverts the apply.
-pub(super) fn of_open_apply<'a>(instance: &Object, image: &str, state: &'a ClusterState) -> Option<KeptRecord<'a>> {
+/// The root that an instance gets back by declaring the image of that root again: the one that an open apply has replaced, or
+/// else the last one. With `rebuild_on`, the image does not tell which root is meant.
+pub(super) fn of_revert<'a>(
+    instance: &Object,
+    declared: &Spec,
+    image: &str,
+    state: &'a ClusterState,
+) -> Option<KeptRecord<'a>> {
+    let id = DataId::of(instance).filter(|_| directives::rebuild_keys(declared).is_empty())?;
     let open = data::open_applies(state, None);
-    let had_image =
-        |then: &Object| InstanceTurn::of(&then.spec).is_some_and(|it| it.earlier_image.as_deref() == Some(image));
-    earliest(instance, state, |record, then| held_by(record).iter().any(|it| open.contains(it)) && had_image(then))
+    let had_name =
+        |then: &Object| InstanceTurn::of(&then.spec).is_some_and(|turn| turn.earlier_image.as_deref() == Some(image));
+    let is_held = |record: &KeptRecord<'_>| held_by(record).iter().any(|apply| open.contains(apply));
+    if let Some(held) = earliest(instance, state, |record, then| is_held(record) && had_name(then)) {
+        return Some(held);
+    }
+    // An alias that has moved since means its new image.
+    let had_image = |then: &Object| {
+        let now = image_of(&instance.key, image, state).ok();
+        had_name(then) && now.is_none_or(|found| found.key.name == then.spec.text(IMAGE))
+    };
+    // A root that waits for a person must not get where the rollback of this apply would destroy it.
+    let server = state.get(&Key::server()).map(|server| &server.spec);
+    let may_return = |record: &KeptRecord<'_>| {
+        let has_time = record.kept.retirement.as_ref().is_some_and(|retirement| retirement.until.is_some());
+        has_time || data::retention_of_apply([server, server]).is_some()
+    };
+    let roots = KeptRecord::available(state).filter(|record| record.has(&id, LossCause::Rebuilt) && may_return(record));
+    roots.max_by_key(|record| record.record.uid).filter(|last| last.objects(state).iter().any(had_image))
 }

@@ -6,6 +6,7 @@ use std::time::Duration;
 use crate::change::{Action, PlannedChange};
 use crate::read_set::of_users;
 use crate::report::Plan;
+use crate::rules::effective::is_instance;
 use crate::rules::references::users;
 use seedbed_kinds::follow_up::{FollowUp, InstanceTurn};
 use seedbed_kinds::instance::power;
@@ -17,8 +18,8 @@ use seedbed_kinds::records::confirmation::RemainingChange;
 use seedbed_kinds::records::trial::{KnownCondition, Trial};
 use seedbed_kinds::{self as kinds, Prune};
 use seedbed_model::{
-    ClusterState, Code, Condition, ConditionState, Desired, Finding, Key, MemberName, Object, PartialState, Phase,
-    Placement, ReadSet, ReasonCode, printable,
+    Assignment, ClusterState, Code, Condition, ConditionState, Desired, Finding, Key, MemberName, Object, PartialState,
+    Phase, Placement, ReadSet, ReasonCode, printable,
 };
 
 /// How far an object of a trial is. The worst one decides.
@@ -153,6 +154,14 @@ fn of_object(object: &Object, trial: &Trial, lacks_inherited: bool) -> TrialProg
     if InstanceTurn::waits(&object.spec) && object.assigned().any(|it| counts(&it)) {
         return TrialProgress::Queued(format!("{key} waits for its wave"));
     }
+    // Its witnesses cannot miss it before it has stopped.
+    let is_stopping = |(member, placement): (&MemberName, &Placement)| {
+        let is_there = !trial.silent.contains(member) && placement.assignment != Assignment::Lost;
+        is_there && placement.condition.state != ConditionState::Stalled
+    };
+    if object.phase == Phase::Deleting && is_instance(key) && object.placements.iter().any(is_stopping) {
+        return TrialProgress::Pending(format!("{key} is still being shut down"));
+    }
     let of_members = object.assigned().filter(counts).map(|(member, placement)| {
         let (condition, is_current) = (&placement.condition, placement.observed == object.generation);
         let cause = Some(condition.cause()).filter(|cause| is_current && !cause.is_empty());
@@ -176,8 +185,6 @@ fn of_object(object: &Object, trial: &Trial, lacks_inherited: bool) -> TrialProg
 pub enum TrialLosses {
     /// None: the cluster retires it.
     Nothing,
-    /// Rebuilt roots. On LXD and Incus, deletions follow the verdict.
-    Roots,
     /// All that the plan does not say is kept.
     AsPlanned,
 }
@@ -210,7 +217,7 @@ impl Plan {
                 _ if change.is_rebuild() => {
                     "would rebuild it from the earlier image, without the files of its present root"
                 }
-                Action::Delete if may_hold_data && losses != TrialLosses::Roots => "cannot restore it",
+                Action::Delete if may_hold_data => "cannot restore it",
                 Action::Create if may_hold_data => "keeps it, because it may contain data by then",
                 _ => return None,
             };

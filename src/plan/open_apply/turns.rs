@@ -14,6 +14,7 @@ use super::canary::instance_waves;
 use super::earlier;
 use super::interrupted;
 pub use super::interrupted::{has_passed, is_interrupted};
+use super::rebuild_keys;
 use crate::change::{FieldChange, Impact, PlannedChange, WAVE, unchanged};
 use crate::context::{HostedBy, PlanInput};
 use crate::diff::subject::PlanFindings;
@@ -38,7 +39,9 @@ pub fn defer_rebuild(spec: &mut Spec, stored: &Object, declared: &Spec) {
         return;
     }
     if spec.text(IMAGE) == held {
-        pending.into_iter().for_each(|turn| InstanceTurn { rebuild: None, kept: None, ..turn }.write(spec));
+        if let Some(turn) = pending.filter(|turn| !rebuild_keys::has_caused(turn, declared)) {
+            InstanceTurn { rebuild: None, kept: None, ..turn }.write(spec);
+        }
     } else if directives::allows(declared, REBUILD) && holds_data(stored) {
         spec.0.insert(IMAGE.to_owned(), held.into());
         if pending.as_ref().is_none_or(|turn| turn.rebuild.as_deref() != Some(name)) {
@@ -81,6 +84,7 @@ pub(crate) fn arrange(
     changes: &mut Vec<(PlannedChange, Change)>,
     findings: &mut PlanFindings,
 ) {
+    rebuild_keys::add_turns(input, before, changes, findings);
     for (instance, next) in to_restart(input, before, changes) {
         let Some((planned, put)) = PlannedChange::update_in(changes, instance) else { continue };
         // A rename or a move restarts it anyway.
@@ -218,7 +222,9 @@ fn name_rebuild(
         return Err(Box::new(Finding { place: planned.at.clone(), ..finding }));
     }
     let before = stored.applied.as_ref().filter(|applied| !applied.text(IMAGE).is_empty()).unwrap_or(&stored.spec);
-    planned.fields.push(FieldChange::new(IMAGE, Some(before.text(IMAGE).to_owned()), Some(after.clone())));
+    if before.text(IMAGE) != after {
+        planned.fields.push(FieldChange::new(IMAGE, Some(before.text(IMAGE).to_owned()), Some(after.clone())));
+    }
     planned.fields.push(FieldChange::new(REBUILD, None, Some(after)));
     Ok(())
 }

@@ -1,14 +1,14 @@
 //! An apply that the leader may still roll back. A missed confirmation and a failed trial are two triggers of the same rollback.
 
 use std::collections::BTreeSet;
-use std::time::Duration;
 
 use crate::rollback::history::{Occasion, record, spec_of};
 use crate::rollback::prior_state::PriorState;
 use crate::rollback::remainder::{self, Rollback};
 use crate::rollback::revert::revert;
 
-use super::trial::{self, TrialProgress};
+use super::next_step::{TrialClock, TrialStep};
+use super::trial;
 use crate::context::Context;
 use crate::requests::Stamp;
 use crate::rollback::undo::{RecordedApply, Undo, UndoTerms};
@@ -40,8 +40,8 @@ pub enum ApplyVerdict {
     Open,
     /// These preconditions and changes make it final.
     Passed(Vec<Expect>, Vec<Change>),
-    /// Its own objects are healthy, and this witness is not. It fails unless the witness recovers within this time.
-    Doubtful(String, Duration),
+    /// Nothing yet, although its own objects are healthy.
+    Watched,
     /// It is rolled back, for this cause.
     Failed(String),
 }
@@ -104,14 +104,6 @@ impl OpenApply {
         }
     }
 
-    /// How long the verdict waits once its own objects are healthy, so that the checks of others can fail .
-    pub fn watch_time(&self) -> Duration {
-        match &self.trigger {
-            RollbackTrigger::Unconfirmed(_) => Duration::ZERO,
-            RollbackTrigger::Unhealthy(trial) => trial.watch_time,
-        }
-    }
-
     /// Whether it waits for a person. No other apply and no other rollback is committed meanwhile.
     pub fn needs_confirmation(&self) -> bool {
         matches!(self.trigger, RollbackTrigger::Unconfirmed(_))
@@ -128,25 +120,27 @@ impl OpenApply {
     /// The verdict. `lacks_inherited` says whether the member of an object has yet to take up a changed profile.
     pub fn judge(
         &self,
-        is_late: bool,
+        clock: TrialClock,
         (superseded, state): (&BTreeSet<Key>, &ClusterState),
         lacks_inherited: &dyn Fn(&Object) -> bool,
     ) -> ApplyVerdict {
         match &self.trigger {
-            RollbackTrigger::Unconfirmed(it) if is_late || !it.given_up_by.is_empty() => ApplyVerdict::Failed(it.why()),
+            RollbackTrigger::Unconfirmed(it) if clock.is_late || !it.given_up_by.is_empty() => {
+                ApplyVerdict::Failed(it.why())
+            }
             RollbackTrigger::Unconfirmed(_) => ApplyVerdict::Open,
-            RollbackTrigger::Unhealthy(trial) => match trial::progress(trial, (superseded, state), lacks_inherited) {
-                TrialProgress::Done => {
-                    let trial = &Trial { untried: trial::untried(trial, (superseded, state)), ..trial.clone() };
-                    ApplyVerdict::Passed(vec![Expect::unchanged(&self.record)], ended(trial, TrialVerdict::Passed))
+            RollbackTrigger::Unhealthy(trial) => {
+                let progress = trial::progress(trial, (superseded, state), lacks_inherited);
+                match progress.next_step(trial.watch_time, clock) {
+                    TrialStep::Wait => ApplyVerdict::Open,
+                    TrialStep::Watch => ApplyVerdict::Watched,
+                    TrialStep::Pass => {
+                        let trial = &Trial { untried: trial::untried(trial, (superseded, state)), ..trial.clone() };
+                        ApplyVerdict::Passed(vec![Expect::unchanged(&self.record)], ended(trial, TrialVerdict::Passed))
+                    }
+                    TrialStep::Undo(cause) => ApplyVerdict::Failed(cause),
                 }
-                TrialProgress::Failed(cause) => ApplyVerdict::Failed(cause),
-                TrialProgress::Harmful(recovery, cause) => ApplyVerdict::Doubtful(cause, recovery),
-                TrialProgress::Queued(_) | TrialProgress::Pending(_) if !is_late => ApplyVerdict::Open,
-                TrialProgress::Queued(cause) | TrialProgress::Pending(cause) => {
-                    ApplyVerdict::Failed(format!("it was not healthy in time: {cause}"))
-                }
-            },
+            }
         }
     }
 

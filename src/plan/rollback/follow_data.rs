@@ -137,7 +137,8 @@ impl DisplacedData<'_> {
             return remaining(format!("it was moved to {key} since then, and is left unchanged"));
         }
         if has_other_data(key, was, state) || past.object(key).flatten().is_some() && *key != holder.key {
-            let data = if self.is_kept {
+            // The objects of an LXD or Incus have no uids that would tell the kept one from its namesake.
+            let data = if self.is_kept || has_other_data(&holder.key, holder, state) {
                 format!("kept (see: {})", suggest!("kept list"))
             } else {
                 format!("in {}", holder.key)

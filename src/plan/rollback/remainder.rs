@@ -14,6 +14,7 @@ use seedbed_kinds::Resource as _;
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::data::{self, DataId, KeptRecord, KeptStage, LossCause, holds_data};
 use seedbed_kinds::follow_up::InstanceTurn;
+use seedbed_kinds::holders;
 use seedbed_kinds::instance::power;
 use seedbed_kinds::records::confirmation::RemainingChange;
 use seedbed_kinds::storage_pool::StoragePool;
@@ -51,6 +52,12 @@ pub fn of(plan: &Plan, (past, hosts): (&PriorState, HostedBy), state: &ClusterSt
         );
         RemainingChange { key, why }
     });
+    let deleted = with_action(Action::Delete).filter_map(|key| holders::volume_of(state.get(key)?, state));
+    let occupied: BTreeSet<Key> = deleted.map(|volume| StoragePool::key(&volume.id.pool)).collect();
+    let pools = pools.chain(occupied.into_iter().filter(stays).map(|key| {
+        let why = format!("it stays, because it gets kept data; see: {}", suggest!("kept list").plain());
+        RemainingChange { key, why }
+    }));
     let rebuilt = past.existing().filter_map(|was| {
         let (root, change) = (roots::of_version(was, state)?, plan.changes.iter().find(|it| it.key == was.key));
         let returns = change.is_some_and(|it| it.all_kept_data().any(|id| id == root.id()))

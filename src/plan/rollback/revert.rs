@@ -3,7 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::prior_state::PriorState;
-use super::{earlier_disks, remainder};
+use super::remainder::Rollback;
+use super::{earlier_disks, leftovers, refusals, remainder};
 use crate::change::{Action, MemberRow, PlannedChange};
 use crate::compute::{PlanGoal, compute, for_display};
 use crate::context::{Context, HostedBy};
@@ -14,11 +15,21 @@ use crate::report::{Plan, Summary};
 use crate::requests::{self, ApiRequest, Stamp};
 use crate::rules::{ownership, references};
 use seedbed_kinds::data::{DataId, holds_data};
-use seedbed_kinds::{self as kinds, Rng, secrets};
+use seedbed_kinds::storage_pool::StoragePool;
+use seedbed_kinds::{self as kinds, Resource as _, Rng, holders, secrets};
 use seedbed_model::{
     Change, ClusterState, Code, CollectMap as _, Command, Expect, Finding, Key, Management, MemberName, Object,
     Revision, Spec, Timestamp, Write,
 };
+
+/// What a rollback does with the instances and volumes that its applies have created.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum NewData {
+    /// It deletes none of them.
+    Stays,
+    /// It sets those with `delete: allow` aside, as pruning would, unless the server keeps nothing.
+    IsSetAside,
+}
 
 /// Computes the changes from `state` back to `past`. Manual changes stay as they are.
 ///
@@ -31,12 +42,49 @@ pub fn revert(
     context: &Context<'_>,
     rng: &mut dyn Rng,
 ) -> Result<Plan, Vec<Finding>> {
-    revert_with_subjects((past, HostedBy::Seedbed), state, context, rng).map_err(|findings| findings.all)
+    revert_with_subjects((past, HostedBy::Seedbed), NewData::IsSetAside, state, context, rng).or_else(|findings| {
+        beside_new_data((past, HostedBy::Seedbed), &findings, state, context, rng).ok_or(findings.all)
+    })
+}
+
+/// The plan that leaves the new objects with data, and what they use, if only those bar a rollback. Nobody has allowed their
+/// deletion, and that is no reason to keep the other changes.
+fn beside_new_data(
+    (past, hosts): (&PriorState, HostedBy),
+    refused: &PlanFindings,
+    state: &ClusterState,
+    context: &Context<'_>,
+    rng: &mut dyn Rng,
+) -> Option<Plan> {
+    let only_deletions =
+        |findings: &PlanFindings| findings.errors().all(|(_, error)| error.code == Code::RevertCannotDelete);
+    let mut objects = refused.errors().filter_map(|(subject, _)| state.get(subject?));
+    if !only_deletions(refused) || !objects.any(|object| holds_data(object) || holds_data_without_id(object)) {
+        return None;
+    }
+    let created = past.created_since(state);
+    let mut past = past.clone();
+    let mut left = refusals::leave_out(&mut past, refused, state);
+    loop {
+        match revert_with_subjects((&past, hosts), NewData::IsSetAside, state, context, rng) {
+            Ok(plan) => {
+                let mut rollback = Rollback { plan, left };
+                leftovers::stop(&mut rollback, &created, state);
+                rollback.plan.notes.extend(rollback.left.iter().map(remainder::warning));
+                return Some(rollback.plan);
+            }
+            Err(findings) if only_deletions(&findings) && past.count() > 0 => {
+                left.extend(refusals::leave_out(&mut past, &findings, state));
+            }
+            Err(_) => return None,
+        }
+    }
 }
 
 /// [`revert`], with the object that each error is about.
 pub(crate) fn revert_with_subjects(
     (past, hosts): (&PriorState, HostedBy),
+    new_data: NewData,
     state: &ClusterState,
     context: &Context<'_>,
     rng: &mut dyn Rng,
@@ -67,7 +115,7 @@ pub(crate) fn revert_with_subjects(
     }
     let still_used = remainder::pools_being_left(&plan);
     let created = created.into_iter().filter(|key| !still_used.contains(key)).collect();
-    complete(plan, (past, hosts), created, state, context)
+    complete(plan, (past, hosts), created, new_data, state, context)
 }
 
 /// [`revert`] for LXD or Incus. Its errors are in [`Plan::barred`].
@@ -83,8 +131,9 @@ pub fn revert_for_lxd(past: &PriorState, state: &ClusterState, context: &Context
     if !plan.barred.is_empty() {
         return plan;
     }
-    complete(plan.clone(), (past, HostedBy::Lxd), created, state, context)
-        .unwrap_or_else(|findings| Plan { barred: findings.all, ..plan })
+    complete(plan.clone(), (past, HostedBy::Lxd), created, NewData::IsSetAside, state, context)
+        .or_else(|findings| beside_new_data((past, HostedBy::Lxd), &findings, state, context, rng).ok_or(findings.all))
+        .unwrap_or_else(|barred| Plan { barred, ..plan })
 }
 
 /// Adds the earlier declarations and the deletions to the plan for the earlier objects.
@@ -92,6 +141,7 @@ fn complete(
     mut plan: Plan,
     (past, hosts): (&PriorState, HostedBy),
     created: Vec<Key>,
+    new_data: NewData,
     state: &ClusterState,
     context: &Context<'_>,
 ) -> Result<Plan, PlanFindings> {
@@ -99,9 +149,11 @@ fn complete(
 
     // A revert affects all members at once.
     plan.waves = None;
-    for (key, write) in removals(&plan, created, state, context)? {
+    let new_data = if plan.retention(state).is_some() { new_data } else { NewData::Stays };
+    for (key, write) in removals(&plan, created, new_data, state, context)? {
         plan.add_removal(&key, state, write);
     }
+    plan.promise_retention(state);
     plan.planned_write.expect = joined(std::mem::take(&mut plan.planned_write.expect));
     plan.notes.extend(remainder::of(&plan, (past, hosts), state).iter().map(remainder::warning));
     plan.unchanged = past.count().saturating_sub(plan.changes.len());
@@ -114,6 +166,7 @@ fn complete(
 fn removals(
     plan: &Plan,
     mut created: Vec<Key>,
+    new_data: NewData,
     state: &ClusterState,
     context: &Context<'_>,
 ) -> Result<Vec<(Key, Write)>, PlanFindings> {
@@ -127,13 +180,21 @@ fn removals(
         after.remove(&earlier);
     }
     let users = references::users(&created, after.state());
+    let mut occupied = BTreeSet::new();
     for key in created {
+        // The data that is set aside stays in its pool.
+        if occupied.contains(&key) {
+            continue;
+        }
+        if let Some(volume) = state.get(&key).and_then(|object| holders::volume_of(object, state)) {
+            occupied.extend((new_data == NewData::IsSetAside).then(|| StoragePool::key(&volume.id.pool)));
+        }
         // Most objects concern no other one. To search the whole state for each would take minutes for thousands.
         let is_alone =
             !users.contains_key(&key) && kinds::companion(&key).is_none() && ownership::owner(&key).is_none();
         let alone = after.state().get(&key).filter(|_| is_alone).map(|object| [(key.clone(), object.clone())].into());
         let alone = alone.map(|objects| ClusterState { revision: state.revision, objects });
-        match removal(&key, alone.as_ref().unwrap_or(after.state()), context) {
+        match removal(&key, new_data, alone.as_ref().unwrap_or(after.state()), context) {
             Ok(write) => {
                 after.remove(&key);
                 writes.push((key, write));
@@ -162,8 +223,14 @@ fn holds_data_without_id(object: &Object) -> bool {
     has_data && object.placement_policy.is_chosen() && !DataId::applies_to(&object.key)
 }
 
-fn removal(key: &Key, after: &ClusterState, context: &Context<'_>) -> Result<Write, requests::Refusal> {
-    if after.get(key).is_some_and(|object| holds_data(object) || holds_data_without_id(object)) {
+fn removal(
+    key: &Key,
+    new_data: NewData,
+    after: &ClusterState,
+    context: &Context<'_>,
+) -> Result<Write, requests::Refusal> {
+    let is_kept = |object: &Object| new_data == NewData::IsSetAside && object.management.may_delete;
+    if after.get(key).is_some_and(|object| holds_data(object) && !is_kept(object) || holds_data_without_id(object)) {
         let hint = Some("that destroys its data; to keep it, apply the earlier manifests instead".to_owned());
         return Err(requests::Refusal {
             hint,

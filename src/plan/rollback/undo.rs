@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::history::renames;
 use super::prior_state::PriorState;
 use super::remainder::Rollback;
-use super::revert::revert_with_subjects;
+use super::revert::{NewData, revert_with_subjects};
 use super::three_way::merged;
 use super::{earlier_disks, follow_data, leftovers, open_rebuilds, refusals, remainder};
 use crate::context::{AddedEntry, Context, HostedBy};
@@ -297,7 +297,7 @@ fn reach(
     let mut is_early = false;
     let created = past.created_since(state);
     loop {
-        let findings = match revert_with_subjects((&past, hosts), state, context, rng) {
+        let findings = match revert_with_subjects((&past, hosts), NewData::Stays, state, context, rng) {
             Ok(plan) => {
                 left.extend(remainder::of(&plan, (&past, hosts), state));
                 let mut rollback = Rollback { plan, left };

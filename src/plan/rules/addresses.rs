@@ -41,6 +41,32 @@ fn reserved(spec: &Spec) -> Vec<(String, String)> {
     in_devices(devices.unwrap_or_default())
 }
 
+/// An address in a device of an instance itself.
+pub struct DeviceAddress {
+    pub device: String,
+    pub key: &'static str,
+    pub value: String,
+}
+
+/// The addresses of an instance that these changes give to another one on its member.
+pub fn wanted_by_others<'a>(instance: &Object, puts: impl Iterator<Item = &'a Put>) -> Vec<DeviceAddress> {
+    let is_beside = |put: &&Put| put.placements.keys().any(|member| instance.placements.contains_key(member));
+    let others = puts.filter(|put| is_instance(&put.key) && put.key != instance.key).filter(is_beside);
+    let wanted: Vec<(String, String)> = others.flat_map(|put| reserved(&put.spec)).collect();
+    let devices =
+        instance.spec.0.get("devices").and_then(|devices| BTreeMap::<String, Config>::deserialize(devices).ok());
+    let mut found = Vec::new();
+    for (name, device) in devices.unwrap_or_default() {
+        for key in KEYS {
+            if claim(&device, key).is_some_and(|(network, address)| wanted.contains(&(network.to_owned(), address))) {
+                let value = device.value(key).unwrap_or_default().to_owned();
+                found.push(DeviceAddress { device: name.clone(), key, value });
+            }
+        }
+    }
+    found
+}
+
 /// The devices of a stored instance, with those of its profiles.
 pub fn all_devices(instance: &Object, state: &ClusterState) -> BTreeMap<String, Config> {
     instance.spec.read().map(|spec| expanded(&instance.key, &spec, state).devices).unwrap_or_default()

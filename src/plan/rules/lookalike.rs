@@ -12,17 +12,18 @@ use crate::succession::earlier_name;
 use seedbed_kinds as kinds;
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::data::{DataId, holds_data};
-use seedbed_kinds::directives::{PRUNE, REBUILD, RENAMED_FROM, RESTART, SECRETS, prunes_strictly};
+use seedbed_kinds::directives::{PRUNE, REBUILD, REBUILD_ON, RENAMED_FROM, RESTART, SECRETS, prunes_strictly};
 use seedbed_kinds::instance::service::order::{numbered, unnumbered};
 use seedbed_model::{Change, ClusterState, Code, Finding, Key, Object, Put, Severity, Spec};
 
 /// Declared fields that say nothing of what an object is.
-const INCIDENTAL: [&str; 9] = [
+const INCIDENTAL: [&str; 10] = [
     "description",
     "state",
     seedbed_kinds::directives::OWNERSHIP,
     PRUNE,
     REBUILD,
+    REBUILD_ON,
     RESTART,
     SECRETS,
     APPLIED_HERE,

@@ -234,7 +234,8 @@ fn obstacle(object: &Object, input: &PlanInput<'_>) -> Option<String> {
             suggest!("{} delete {}", noun, name)
         ));
     }
-    if let Some(id) = KeptRecord::in_pool(&object.key, input.state).map(|it| it.id()) {
+    // The commit that has pruned that data may be as wrong about its pool.
+    if let Some(id) = KeptRecord::all(input.state).find(|it| it.kept.is_in_pool(&object.key)).map(|it| it.id()) {
         return Some(format!("it has the kept data {id}; to give that up: {}", suggest!("kept delete {}", id)));
     }
     // Two members may have its files, and only one would keep them.

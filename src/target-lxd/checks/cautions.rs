@@ -33,7 +33,6 @@ pub fn of_plan(plan: &Plan, request: &PlanRequest, inventory: &Inventory, snapsh
             warnings.push(Code::PartlyApplied.warning(text).helping("if it is still wanted, apply its manifest again"));
         }
     }
-    warnings.extend(plan.changes.iter().filter_map(|it| of_oci_rebuild(it, request, snapshot)));
     warnings.extend(plan.changes.iter().flat_map(of_hidden_files));
     warnings.extend(of_released(plan, request, inventory));
     warnings
@@ -50,17 +49,6 @@ fn of_hidden_files(change: &PlannedChange) -> Vec<Finding> {
         Some(Code::InvalidFile.warning(text).helping("declare the file in a directory that lasts, such as /usr/local"))
     };
     paths.filter_map(warning).collect()
-}
-
-/// Incus copies the command of an OCI image into the instance when it creates that, and a rebuild keeps the copy.
-fn of_oci_rebuild(change: &PlannedChange, request: &PlanRequest, snapshot: &ServerSnapshot) -> Option<Finding> {
-    let declared = request.desired.objects.get(&change.key).filter(|_| change.is_rebuild())?.spec.config();
-    let stored = &snapshot.objects.get(&change.stored_key())?.shared["config"];
-    let mut kept = Vec::from(["oci.entrypoint", "oci.cwd", "oci.uid", "oci.gid"]);
-    kept.retain(|key| stored.get(key).is_some() && !declared.contains_key(*key));
-    let help = format!("to use the image's values, declare each key as empty: {}: \"\"", kept.first()?);
-    let text = format!("{} keeps {} of its earlier image", change.key, kept.join(", "));
-    Some(Code::NotAppliedToLxd.warning(text).helping(help))
 }
 
 /// A controller adopts the declared objects that have no owner.

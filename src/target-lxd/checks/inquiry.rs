@@ -41,7 +41,7 @@ pub async fn of_plan(
     let client = link.client.with_timeout(READ_LIMIT);
     let unknown =
         |error: ClientError| TargetError::not_ready(format!("the state of {} is unknown: {error}", link.server));
-    let mut findings = of_roots(&client, &link.server, plan, state).await.map_err(unknown)?;
+    let mut findings = of_roots(&client, plan, state).await.map_err(unknown)?;
     for change in plan.changes.iter().filter(|change| moves_files(change, state)) {
         let found = backups(&client, &change.stored_key(), info).await.map_err(unknown)?;
         findings.extend(found.map(|finding| Finding { place: change.at.clone(), ..finding }));
@@ -50,14 +50,10 @@ pub async fn of_plan(
 }
 
 /// The findings for the new roots of a plan that the server is sure to refuse.
-async fn of_roots(
-    client: &Client,
-    server: &str,
-    plan: &Plan,
-    state: &ClusterState,
-) -> Result<Vec<Finding>, ClientError> {
-    let gets_root =
-        |it: &&PlannedChange| effective::is_instance(&it.key) && (it.action == Action::Create || it.is_rebuild());
+async fn of_roots(client: &Client, plan: &Plan, state: &ClusterState) -> Result<Vec<Finding>, ClientError> {
+    let gets_root = |it: &&PlannedChange| {
+        effective::is_instance(&it.key) && (it.action == Action::Create || it.is_rebuild()) && it.kept_data().is_none()
+    };
     let changes: Vec<&PlannedChange> = plan.changes.iter().filter(gets_root).collect();
     let writes = if changes.is_empty() { BTreeMap::new() } else { planned::writes(plan) };
     let mut findings = Vec::new();
@@ -70,8 +66,10 @@ async fn of_roots(
         if !is_known(&change.key, &name, plan, state) {
             found.extend(missing_image(client, &change.key, &name).await?);
         }
-        if change.is_rebuild() {
-            found.extend(snapshots(client, &change.stored_key(), server).await?);
+        let may_delete = state.get(&change.stored_key()).is_some_and(|stored| stored.management.may_delete)
+            || put.management.as_ref().is_some_and(|management| management.may_delete);
+        if change.is_rebuild() && !may_delete {
+            found.extend(snapshots(client, &change.stored_key()).await?);
         }
         findings.extend(found.into_iter().map(|finding| Finding { place: change.at.clone(), ..finding }));
     }
@@ -120,12 +118,16 @@ async fn missing_image(client: &Client, instance: &Key, name: &str) -> Result<Op
     }
 }
 
-async fn snapshots(client: &Client, instance: &Key, server: &str) -> Result<Option<Finding>, ClientError> {
+/// The snapshots of an instance stay with its earlier root, and are destroyed with that. `rebuild: allow` does not cover them.
+async fn snapshots(client: &Client, instance: &Key) -> Result<Option<Finding>, ClientError> {
     let urls: Option<Vec<String>> = client.get(&paths::below_object(instance, "/snapshots", None)).await?;
     Ok(urls.filter(|urls| !urls.is_empty()).map(|urls| {
         Code::NotAppliedToLxd
-            .error(format!("{instance}: {server} rebuilds no instance that has snapshots, and it has {}", names(&urls)))
-            .helping("delete the snapshots with the client of the server, or keep its `image`")
+            .error(format!(
+                "{instance}: a rebuild would give up its snapshots together with its root: {}",
+                names(&urls)
+            ))
+            .helping("declare it with `delete: allow`, delete the snapshots, or keep its `image`")
     }))
 }
 

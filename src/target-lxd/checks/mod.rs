@@ -4,6 +4,7 @@
 pub mod cautions;
 mod id_maps;
 pub mod inquiry;
+pub mod kept_data;
 pub mod obstacles;
 pub mod parents;
 mod reached;

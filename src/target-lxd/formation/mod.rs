@@ -16,8 +16,9 @@ use crate::checks::inquiry;
 use crate::link::ServerLink;
 use crate::planning::{self, FurtherInput};
 use crate::snapshot::ServerSnapshot;
+use crate::write::apply::{check, plan_request};
+use crate::write::bookkeeping;
 use crate::write::control::ApplyControl;
-use crate::write::{bookkeeping, commit};
 use seedbed_api::{ApplyRequest, PlanRequest};
 use seedbed_model::{ClusterState, Code, Key, suggest};
 use seedbed_plan::{Action, Plan, PlannedChange};
@@ -62,11 +63,11 @@ pub(crate) async fn form(
     if !apply.selection.is_everything() || reading::missing(&apply.desired, last).next().is_none() {
         return Ok(None);
     }
-    let (_running, request) = (control.begin().await, commit::plan_request(apply));
+    let (_running, request) = (control.begin().await, plan_request(apply));
     let work = async {
         let WholePlan { plan: shown, steps, .. } =
             plan((link, Some(remotes)), &request, &link.snapshot().await?).await?;
-        commit::check(&shown, apply)?;
+        check(&shown, apply)?;
         for (done, step) in steps.iter().enumerate() {
             perform::step(step, (link, &remotes.pins, control)).await.map_err(|it| unfinished(it, &steps[..done]))?;
         }

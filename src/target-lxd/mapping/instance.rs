@@ -8,6 +8,12 @@ use seedbed_model::{Config, Spec};
 
 pub const STATE: &str = "state";
 
+/// The key in which a kept instance has its profiles, devices and configuration. They may have secrets, so the inventory does not.
+pub const KEPT_SETTINGS: &str = "user.seedbed.kept";
+
+/// By this key cloud-init knows whether it has run.
+pub const CLOUD_INIT_ID: &str = "volatile.cloud-init.instance-id";
+
 pub fn read(answer: &Value, spec: &mut Spec) {
     spec.0.extend(power(answer).map(|power| (STATE.to_owned(), power.word().into())));
     spec.0.extend(answer["config"].get("volatile.base_image").map(|image| (IMAGE.to_owned(), image.clone())));
@@ -32,7 +38,7 @@ pub fn own_keys(answer: &Value) -> Config {
 
 /// Whether users declare this `volatile.*` key. The others change by themselves.
 pub fn is_declarable(key: &str) -> bool {
-    key == CLUSTER_GROUP || key == "volatile.cloud-init.instance-id" || key.ends_with(".hwaddr")
+    key == CLUSTER_GROUP || key == CLOUD_INIT_ID || key.ends_with(".hwaddr")
 }
 
 /// The actions that lead from one power to another.

@@ -6,6 +6,7 @@ pub mod cluster;
 pub mod image;
 pub mod instance;
 pub mod items;
+pub mod kept;
 mod network;
 
 pub use network::OVN;
@@ -13,10 +14,12 @@ pub use network::OVN;
 use serde_json::Value;
 
 use crate::info::Info;
+use crate::records::keys::SERVER_KEY;
 use seedbed_kinds::address_set::AddressSet;
 use seedbed_kinds::bucket_key::BucketKey;
 use seedbed_kinds::certificate::Certificate;
 use seedbed_kinds::cluster_group::ClusterGroup;
+use seedbed_kinds::data::KEEP_DELETED;
 use seedbed_kinds::instance::Instance;
 use seedbed_kinds::load_balancer::LoadBalancer;
 use seedbed_kinds::member::Members;
@@ -46,6 +49,9 @@ pub const SOURCE: &str = "source";
 
 /// The key that tells a volume from a later one of its name, on a server that cannot. Plans and exports omit it.
 pub const VOLUME_MARK: &str = "user.seedbed.id";
+
+/// The name under which a server stores `storage.keep_deleted`, which it does not know.
+pub const STORED_KEEP_DELETED: &str = "user.seedbed.keep_deleted";
 
 pub const CONTENT_TYPE: &str = "content_type";
 pub const FILESYSTEM: &str = "filesystem";
@@ -132,6 +138,8 @@ pub static ALL: [ApiKind; 22] = [
     ApiKind {
         fields: &["config"],
         late_keys: &["storage.backups_volume", "storage.images_volume", "storage.logs_volume", "storage.project."],
+        respell: |spec| drop(seedbed_kinds::secrets::take(spec, SERVER_KEY)),
+        for_request: with_stored_retention,
         ..USUAL
     },
     ApiKind {
@@ -262,6 +270,14 @@ pub static ALL: [ApiKind; 22] = [
         ..USUAL
     },
 ];
+
+fn with_stored_retention(server: &mut Spec) {
+    let mut config = server.config();
+    if let Some(time) = config.remove(KEEP_DELETED) {
+        config.insert(STORED_KEEP_DELETED.to_owned(), time);
+        server.set_config(&config);
+    }
+}
 
 fn set_default(body: &mut Spec, field: &str, value: &str) {
     body.0.entry(field).or_insert_with(|| value.into());

@@ -1,7 +1,8 @@
 //! The ids of roots and volumes on a server. The inventory stores the origin of each, and the uuid of the server finds it again
 //! after a rename by hand.
 
-use super::inventory::{Inventory, InventoryEntry, uuid};
+use super::entry::InventoryEntry;
+use super::inventory::{Inventory, uuid};
 use crate::snapshot::ServerSnapshot;
 use seedbed_kinds::data::{self, DataId, Predecessor};
 use seedbed_kinds::secrets;
@@ -10,9 +11,17 @@ use seedbed_model::{ClusterState, Key, Management, Revision};
 /// The uuid in the entry that a rename by hand has left behind. No object has it.
 const RENAMED: &str = "renamed";
 
+impl InventoryEntry {
+    /// The earlier holders of its data.
+    pub fn lineage(&self) -> Vec<Predecessor> {
+        let keys = self.earlier_keys.iter().filter_map(|key| key.parse().ok());
+        keys.map(|key| Predecessor { key, uid: Revision(0) }).collect()
+    }
+}
+
 impl Inventory {
     /// The origin of an object's data. That of new data is the one that the next apply stores.
-    pub(super) fn origin(&self, key: &Key) -> Option<Predecessor> {
+    pub fn origin(&self, key: &Key) -> Option<Predecessor> {
         self.get(key).and_then(|entry| entry.origin.clone()).or_else(|| self.new_origin(key))
     }
 
@@ -67,8 +76,7 @@ impl Inventory {
     pub fn add_ids(&self, state: &mut ClusterState) {
         for (key, object) in &mut state.objects {
             let Some(origin) = self.origin(key) else { continue };
-            let earlier = self.get(key).into_iter().flat_map(|it| &it.earlier_keys).filter_map(|key| key.parse().ok());
-            let lineage: Vec<Predecessor> = earlier.map(|key| Predecessor { key, uid: Revision(0) }).collect();
+            let lineage = self.get(key).map(InventoryEntry::lineage).unwrap_or_default();
             data::set_origin(object, &origin, &lineage);
         }
     }

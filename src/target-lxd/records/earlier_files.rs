@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 use super::digests::{digest, whole_digest};
 use super::inventory::Inventory;
-use super::undo::{FileCommands, HistoryKey};
+use super::undo::FileCommands;
 use crate::snapshot::ServerSnapshot;
 use crate::snapshot::guest_files::{GuestFile, GuestFiles};
 use crate::state::service::{known_text, written};
@@ -53,10 +53,10 @@ pub async fn add(
     prior: &mut PriorObjects,
     (plan, moved): (&Plan, &[MovedPath]),
     (client, snapshot, read): (&Client, &ServerSnapshot, &GuestFiles),
-    (inventory, history_key): (&Inventory, Option<HistoryKey>),
+    inventory: &Inventory,
     writes: &BTreeMap<Key, Change>,
 ) {
-    let (commands, mut seen) = (recorded_commands(inventory, history_key.as_ref()), BTreeSet::new());
+    let (commands, mut seen) = (recorded_commands(inventory), BTreeSet::new());
     for Object { key, spec, .. } in
         prior.objects.iter_mut().filter_map(|it| it.object.as_mut()).filter(|it| effective::is_instance(&it.key))
     {
@@ -120,8 +120,8 @@ pub async fn add(
 }
 
 /// The commands of the earlier applies, by their digests.
-fn recorded_commands(inventory: &Inventory, history_key: Option<&HistoryKey>) -> BTreeMap<String, Vec<String>> {
-    let records = inventory.history.iter().filter_map(|it| history_key?.decrypt(it.revision, it.undo.as_deref()?));
+fn recorded_commands(inventory: &Inventory) -> BTreeMap<String, Vec<String>> {
+    let records = inventory.history.iter().filter_map(|apply| apply.undo_record(&inventory.keys));
     let mut commands = BTreeMap::new();
     // Commands that differ only in a secret have one digest, and the newest record comes first.
     for command in records.flat_map(|record| record.commands) {

@@ -4,7 +4,8 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::undo::UNDO_BYTES_MAX;
+use super::keys::RecordKeys;
+use super::undo::{self, UNDO_BYTES_MAX, UndoRecord};
 use seedbed_kinds::directives::RENAMED_FROM;
 use seedbed_kinds::records::history::{ApplyRecord, NAMED_MAX, RollbackCause};
 use seedbed_model::{FieldPath, Key, PriorAction, Revision, Timestamp};
@@ -126,6 +127,11 @@ impl PastApply {
 
     pub fn end(&mut self, ending: ApplyEnding) {
         (self.has_failed, self.is_unfinished) = (ending != ApplyEnding::Complete, ending == ApplyEnding::Unfinished);
+    }
+
+    /// `None` if it has none that these keys open.
+    pub fn undo_record(&self, keys: &RecordKeys) -> Option<UndoRecord> {
+        undo::open(keys, self.revision, self.undo.as_deref()?)
     }
 
     pub fn is_empty(&self) -> bool {

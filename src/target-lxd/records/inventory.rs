@@ -2,16 +2,20 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use seedbed_kinds::data::Predecessor;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::digests;
+use super::entry::InventoryEntry;
 use super::history::{self, PastApply};
 use super::journal::{ApplyFailure, ApplyJournal, DataIdentity, OpenWork, WriteIntent};
+use super::kept::{KeptEntry, KeptPhase};
+use super::keys::RecordKeys;
 use super::object_version::VersionComparison;
-use super::secret_digests::{DigestKey, SecretDigests};
+use super::secret_digests::DigestKey;
 use super::settle::{self, IntentOutcome};
+use super::trial::OpenTrial;
+use super::undo;
 use crate::mapping::{self, instance};
 use crate::snapshot::ServerSnapshot;
 use crate::state::{self, HIDDEN};
@@ -23,19 +27,21 @@ use seedbed_kinds::project::Project;
 use seedbed_kinds::source::SourceKind;
 use seedbed_kinds::{self as kinds, Resource as _, secrets};
 use seedbed_model::{
-    ClusterState, CollectMap as _, Condition, ConditionState, Declared, Desired, Generation, Key, Management, Object,
-    Placement, ReasonCode, Revision, Spec, decode, suggest,
+    ClusterState, CollectMap as _, Condition, ConditionState, Declared, Desired, Generation, Key, Object, Placement,
+    ReasonCode, Revision, Spec, decode, suggest,
 };
 use seedbed_plan::effective;
 use seedbed_target::{RefusalKind, TargetError, TargetErrorKind};
 
-/// The format that is written. A later one is refused, because writing it back would lose what it has added.
-const FORMAT: u32 = 1;
+/// The latest format. A later one is refused, because writing it back would lose what it has added. 2 is that of
+/// [a list of parts](super::parts).
+const FORMAT: u32 = 3;
+/// The format of an inventory without kept data, an open trial or encrypted commands.
+const PLAIN_FORMAT: u32 = 1;
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Inventory {
-    format: u32,
     /// The number of applies.
     pub revision: Revision,
     /// By the texts of their keys.
@@ -60,6 +66,11 @@ pub struct Inventory {
     /// What is remembered of the files and the health checks of instances, by the texts of their keys.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     services: BTreeMap<String, ServiceRecord>,
+    /// The data that was set aside, by its ids.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub kept: BTreeMap<String, KeptEntry>,
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub trial: Option<OpenTrial>,
     /// What was open when the inventory was read.
     #[serde(skip)]
     pub open: OpenWork,
@@ -69,43 +80,15 @@ pub struct Inventory {
     /// This client's key for the digests of secrets.
     #[serde(skip)]
     pub digest_key: Option<DigestKey>,
-}
-
-#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(default)]
-pub struct InventoryEntry {
-    /// The last declaration, see [`digests`].
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub digests: Option<Spec>,
-    /// The values that were merged since, see [`merged_values`](super::merged_values).
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub merged: Option<Spec>,
-    /// The secrets of both.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub secrets: Option<SecretDigests>,
-    #[serde(skip_serializing_if = "Management::is_default")]
-    pub management: Management,
-    /// What tells the object from a later one of the same name, where the server has something like it.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub uuid: Option<String>,
-    /// The same for a volume without one: the time of its creation, where the server has it.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub created_at: Option<i64>,
-    /// The mark that an apply has given to a volume without either.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub mark: Option<String>,
-    /// Whether an apply has changed the instance, and has not restarted it yet.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub awaits_restart: bool,
-    /// Whether an apply has stopped it for a step, and has not started it again.
-    #[serde(skip_serializing_if = "std::ops::Not::not")]
-    pub has_failed_turn: bool,
-    /// The keys that an instance or a volume had before renames and moves, as texts.
-    #[serde(skip_serializing_if = "BTreeSet::is_empty")]
-    pub earlier_keys: BTreeSet<String>,
-    /// What the id of its data is derived from.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub origin: Option<Predecessor>,
+    /// This client's keys for the encrypted records.
+    #[serde(skip)]
+    pub keys: RecordKeys,
+    /// Whether only the clients of its own project can read it. They have no common key, and may run commands in its instances.
+    #[serde(skip)]
+    is_private: bool,
+    /// Whether the stored text has commands as they are, or records under the key of a file, which the next write changes.
+    #[serde(skip)]
+    pub awaits_sealing: bool,
 }
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -115,11 +98,14 @@ pub struct ServiceRecord {
     pub files: FileRecord,
     /// Whether an apply has changed the instance, and its health check has not passed since.
     pub awaits_health: bool,
+    /// By their paths, the commands of deletable files that are [encrypted](super::sealed_commands).
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub sealed_commands: BTreeMap<String, String>,
 }
 
 impl Inventory {
-    /// The inventory of a server, with its journal settled, and without the entries of objects that were replaced by hand.
-    pub fn of(snapshot: &ServerSnapshot) -> Result<Self, TargetError> {
+    /// The inventory as it is stored, opened with the keys of this client.
+    pub fn stored(snapshot: &ServerSnapshot) -> Result<Self, TargetError> {
         let read = snapshot.inventory.as_deref().map_or_else(|| Ok(Self::default()), Self::parse).map_err(|cause| {
             let (server, remedy) =
                 (snapshot.info.display_name(), format!("to start without it: {}", suggest!("remote release")));
@@ -129,7 +115,30 @@ impl Inventory {
             )
         })?;
         let salt = snapshot.info.fingerprint.clone();
-        let mut inventory = Self { format: FORMAT, salt, digest_key: snapshot.digest_key.clone(), ..read };
+        let keys = snapshot.keys.clone();
+        let is_private = snapshot.access.home().is_some_and(|home| !home.is_default());
+        let mut inventory = Self { salt, digest_key: keys.digest_key(), keys, is_private, ..read };
+        inventory.take_over_records();
+        Ok(inventory)
+    }
+
+    /// Opens the commands, and puts the records that the key of a file has encrypted under that of the server.
+    fn take_over_records(&mut self) {
+        self.awaits_sealing = !self.is_private && self.services.values().any(ServiceRecord::has_commands);
+        self.services.values_mut().for_each(|record| record.open_commands(&self.keys));
+        let running = self.journal.iter_mut().map(|journal| &mut journal.apply);
+        for apply in self.history.iter_mut().chain(running) {
+            let label = undo::label(apply.revision);
+            if let Some(sealed) = apply.undo.as_deref().and_then(|sealed| self.keys.taken_over(&label, sealed)) {
+                apply.undo = Some(sealed);
+                self.awaits_sealing = true;
+            }
+        }
+    }
+
+    /// The same with its journal settled, and without the entries of objects that were replaced by hand.
+    pub fn of(snapshot: &ServerSnapshot) -> Result<Self, TargetError> {
+        let mut inventory = Self::stored(snapshot)?;
         for (key, mut entry) in std::mem::take(&mut inventory.objects) {
             inventory.objects.insert(state::declared::current_key(key, entry.digests.as_mut(), snapshot), entry);
         }
@@ -147,7 +156,9 @@ impl Inventory {
                 && entry.created_at.zip(created_at(snapshot, &key)).is_none_or(|(then, now)| then == now)
         });
         inventory.check_marks(snapshot);
-        inventory.services.retain(|key, _| answer(snapshot, key).is_some());
+        inventory.forget_missing_kept(snapshot);
+        let is_kept = |key: &str| key.parse().is_ok_and(|key| snapshot.kept.contains_key(&key));
+        inventory.services.retain(|key, _| answer(snapshot, key).is_some() || is_kept(key));
         inventory.outdated.retain(|key, then| key.parse().is_ok_and(|key| started_at(snapshot, &key) == Some(then)));
         Ok(inventory)
     }
@@ -161,7 +172,22 @@ impl Inventory {
     }
 
     pub fn text(&self) -> String {
-        json!(self).to_string()
+        let keys = if self.is_private { &RecordKeys::default() } else { &self.keys };
+        let sealed = |(key, record): (&String, &ServiceRecord)| (key.clone(), record.sealed(keys));
+        let services: BTreeMap<String, ServiceRecord> = self.services.iter().map(sealed).collect_map();
+        let has_commands = services.values().any(|record| !record.sealed_commands.is_empty());
+        let is_plain = self.kept.is_empty() && self.trial.is_none() && !has_commands;
+        let mut value = json!(self);
+        value["format"] = json!(if is_plain { PLAIN_FORMAT } else { FORMAT });
+        if !services.is_empty() {
+            value["services"] = json!(services);
+        }
+        value.to_string()
+    }
+
+    /// The revision of the apply that is being made, or else of the next one.
+    pub fn next_revision(&self) -> Revision {
+        Revision(self.revision.0 + 1)
     }
 
     pub fn get(&self, key: &Key) -> Option<&InventoryEntry> {
@@ -219,7 +245,7 @@ impl Inventory {
             let has_files = |old: &Key| effective::is_instance(old) || VolumeName::of(old).is_some();
             entry.earlier_keys.extend(intent.earlier_key().filter(has_files).map(|old| old.to_string()));
             entry.earlier_keys.remove(&key);
-            entry.origin = entry.origin.or(origin);
+            entry.origin = entry.origin.or_else(|| intent.origin.clone()).or(origin);
             entry.secrets.clone_from(&intent.secrets);
             self.objects.insert(key.clone(), InventoryEntry { digests: intent.digests.clone(), management, ..entry });
         }
@@ -310,6 +336,28 @@ impl Inventory {
         }
     }
 
+    /// Whether a client has not completed the calls for an entry.
+    pub fn has_unfinished_kept(&self) -> bool {
+        self.kept.values().any(|entry| entry.phase != KeptPhase::Kept)
+    }
+
+    /// Forgets the entries whose objects somebody has deleted, renamed or replaced.
+    fn forget_missing_kept(&mut self, snapshot: &ServerSnapshot) {
+        self.kept.retain(|id, entry| {
+            let key = entry.kept_key(id);
+            match snapshot.kept.get(&key) {
+                _ if entry.phase != KeptPhase::Kept => true,
+                Some(answer) => entry.identity.is_of(answer) || snapshot.is_on_unknown_member(answer),
+                None => snapshot.unread_list(&key).is_some() || !snapshot.access.may_write(&key),
+            }
+        });
+    }
+
+    /// Forgets the rebuilds that earlier applies have not got to.
+    pub fn cancel_rebuilds(&mut self) {
+        self.objects.values_mut().for_each(|entry| entry.awaits_rebuild = None);
+    }
+
     /// A declaration as this inventory records it.
     pub fn digests(&self, key: &Key, declaration: &Spec) -> Spec {
         digests::of(key, declaration, &self.salt)
@@ -350,6 +398,12 @@ impl Inventory {
             let Some(instance) = state.objects.get_mut(&key) else { continue };
             let message = "an apply has changed keys that need a restart";
             set_condition(instance, ConditionState::Ready, ReasonCode::RestartNeeded, message);
+        }
+        for (key, entry) in self.entries().filter(|(_, entry)| !entry.has_failed_turn) {
+            let is_owed = entry.awaits_rebuild.is_some() && entry.awaits_rebuild.as_deref() == uuid(snapshot, &key);
+            let Some(instance) = state.objects.get_mut(&key).filter(|_| is_owed) else { continue };
+            let message = "an apply has changed keys that need a rebuild";
+            set_condition(instance, ConditionState::Ready, ReasonCode::RebuildFailed, message);
         }
         state.objects.extend(self.hold_records().map(|hold| (hold.key.clone(), hold)));
         state
@@ -415,7 +469,7 @@ fn set_condition(object: &mut Object, state: ConditionState, reason: ReasonCode,
 }
 
 /// Instances have one, and the volumes of newer servers.
-pub(super) fn uuid<'a>(snapshot: &'a ServerSnapshot, key: &Key) -> Option<&'a str> {
+pub fn uuid<'a>(snapshot: &'a ServerSnapshot, key: &Key) -> Option<&'a str> {
     snapshot.objects.get(key)?.shared["config"]["volatile.uuid"].as_str()
 }
 

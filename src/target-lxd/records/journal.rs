@@ -3,11 +3,14 @@
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
+use serde_json::Value;
 
 use super::history::{PastApply, PastChange};
 use super::object_version::ObjectVersion;
 use super::secret_digests::SecretDigests;
+use crate::mapping::VOLUME_MARK;
 use seedbed_api::PlanRequest;
+use seedbed_kinds::data::Predecessor;
 use seedbed_model::{Key, Management, Spec, Timestamp};
 
 /// An apply that has not ended.
@@ -55,6 +58,9 @@ pub struct WriteIntent {
     /// The data that `delete: allow` is meant for, unless the entry names it already. It is empty until the server was asked.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub identity: Option<DataIdentity>,
+    /// What the id of its data is derived from, if that returns from kept data.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub origin: Option<Predecessor>,
     /// Whether the declaration stays the same.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub is_repair: bool,
@@ -67,6 +73,33 @@ pub struct DataIdentity {
     pub uuid: Option<String>,
     pub created_at: Option<i64>,
     pub mark: Option<String>,
+}
+
+impl DataIdentity {
+    /// The best that an answer has.
+    pub fn of(answer: &Value) -> Self {
+        match Self::all_of(answer) {
+            Self { uuid: uuid @ Some(_), .. } => Self { uuid, ..Self::default() },
+            Self { created_at: created_at @ Some(_), .. } => Self { created_at, ..Self::default() },
+            marked => marked,
+        }
+    }
+
+    /// Whether an answer is about this data. An upgrade of the server may have added a field.
+    pub fn is_of(&self, answer: &Value) -> bool {
+        let found = Self::all_of(answer);
+        self.uuid.is_some() && self.uuid == found.uuid
+            || self.created_at.is_some() && self.created_at == found.created_at
+            || self.mark.is_some() && self.mark == found.mark
+    }
+
+    fn all_of(answer: &Value) -> Self {
+        let text = |key: &str| answer["config"][key].as_str().map(str::to_owned);
+        let created_at = answer["created_at"].as_str().and_then(|at| at.parse::<jiff::Timestamp>().ok());
+        // LXD 5.0.2 dates every volume to the year 1.
+        let created_at = created_at.map(jiff::Timestamp::as_millisecond).filter(|at| *at > 0);
+        Self { uuid: text("volatile.uuid"), created_at, mark: text(VOLUME_MARK) }
+    }
 }
 
 impl WriteIntent {

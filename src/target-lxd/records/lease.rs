@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use tokio::time::{Instant, sleep, timeout_at};
 
 use super::LOCK_PREFIX;
-use crate::snapshot::users;
+use crate::snapshot::{clock, users};
 use crate::write::control::ApplyControl;
 use crate::write::requests::{delete, write};
 use crate::{paths, records};
@@ -241,8 +241,12 @@ impl ServerLock {
     }
 }
 
-/// Deletes all records of a server, unless a controller is at work there.
-pub async fn remove_records((client, home): (&Client, &ProjectName), holder: &str) -> Result<(), TargetError> {
+/// Deletes all records of a server, unless a controller is at work there. `first` runs under the lock before that.
+pub async fn remove_records(
+    (client, home): (&Client, &ProjectName),
+    holder: &str,
+    first: impl Future<Output = Result<(), TargetError>>,
+) -> Result<(), TargetError> {
     let lease =
         ServerLock::acquire(client, LockName::of_applies(home.clone()), holder, &ApplyControl::default()).await?;
     let (list, own) = (RecordList::read(client, home).await?, lease.name.key(lease.number));
@@ -257,6 +261,10 @@ pub async fn remove_records((client, home): (&Client, &ProjectName), holder: &st
             ));
         }
     }
+    if let Err(error) = first.await {
+        lease.release().await;
+        return Err(error);
+    }
     for key in others().chain([&own]) {
         delete(client, &paths::of_object(key, None)).await?;
     }
@@ -268,8 +276,7 @@ impl RecordList {
     pub async fn read(client: &Client, home: &ProjectName) -> Result<Self, TargetError> {
         let (read_at, path) = (Instant::now(), paths::of_object(&Project::key(home.as_str()), None));
         let answer = client.send(Method::GET, &path, Bytes::new()).await?;
-        let date = answer.header("date").and_then(|date| jiff::fmt::rfc2822::parse(date).ok());
-        let now = date.and_then(|date| u64::try_from(date.timestamp().as_second()).ok());
+        let now = clock::date(&answer).and_then(|date| u64::try_from(date.as_second()).ok());
         let now = now.ok_or_else(|| {
             TargetError::new(
                 TargetErrorKind::Unavailable(Outage::Failed),

@@ -5,9 +5,10 @@ use std::collections::BTreeMap;
 use serde_json::{Map, Value, json};
 
 use super::digests::digest;
+use super::entry::InventoryEntry;
 use super::history;
-use super::inventory::{Inventory, InventoryEntry};
-use super::undo::HistoryKey;
+use super::inventory::Inventory;
+use super::undo::UndoRecord;
 use crate::mapping;
 use crate::planned::AUTO;
 use seedbed_kinds::directives::SECRETS;
@@ -103,15 +104,13 @@ pub type EarlierMerges = BTreeMap<Key, Option<Spec>>;
 
 impl Inventory {
     /// The merged values at a revision, of the objects that later applies have changed.
-    pub fn merged_at(&self, revision: Revision, key: &HistoryKey) -> EarlierMerges {
+    pub fn merged_at(&self, revision: Revision) -> EarlierMerges {
         let mut earlier = EarlierMerges::new();
         for apply in history::since(&self.history, revision).unwrap_or_default() {
-            let Some(mut record) = apply.undo.as_deref().and_then(|text| key.decrypt(apply.revision, text)) else {
-                continue;
-            };
-            for object in record.objects {
-                let merged = record.merged.remove(&object.key.to_string());
-                earlier.entry(object.key).or_insert(merged);
+            let Some(UndoRecord { objects, mut merged, .. }) = apply.undo_record(&self.keys) else { continue };
+            for object in objects {
+                let values = merged.remove(&object.key.to_string());
+                earlier.entry(object.key).or_insert(values);
             }
         }
         earlier

@@ -5,17 +5,22 @@ pub mod controller;
 mod data_ids;
 pub mod digests;
 pub mod earlier_files;
+pub mod entry;
 pub mod history;
 pub mod inventory;
 pub mod journal;
+pub mod kept;
+pub mod keys;
 pub mod lease;
 pub mod merged_values;
 pub mod object_version;
 mod parts;
+mod sealed_commands;
 pub mod secret_digests;
 pub mod secret_parts;
 mod settle;
 pub mod storage;
+pub mod trial;
 pub mod undo;
 pub mod values_in_place;
 pub mod volume_marks;
@@ -30,6 +35,9 @@ use seedbed_model::Key;
 pub const INVENTORY: &str = "seedbed-inventory";
 /// How the names of locks begin.
 pub const LOCK_PREFIX: &str = "seedbed-lock-";
+
+/// How the name of the profile begins that names the protected volumes of a project. Every release hides the names of locks.
+pub const GUARD_PREFIX: &str = "seedbed-lock-protected-";
 
 const CONFIG_KEY: &str = "user.seedbed.record";
 

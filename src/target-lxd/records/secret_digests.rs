@@ -1,6 +1,6 @@
 //! Keyed digests of secrets, which tell whether a secret has changed. Pure.
 //!
-//! Nobody can test a guess without the key. It is derived from `history.key`, and stays on the client.
+//! Nobody can test a guess without the key. It is derived from [that of the records](super::keys).
 
 use std::collections::BTreeMap;
 
@@ -23,6 +23,8 @@ pub struct DigestKey {
     secret: Secret,
     /// Whether it ends with this process, so that no later command can use its digests.
     pub is_transient: bool,
+    /// The key that may have made older digests.
+    earlier: Option<Box<Self>>,
 }
 
 impl DigestKey {
@@ -30,7 +32,17 @@ impl DigestKey {
     pub fn derived_from(material: &[u8]) -> Self {
         let key = hmac::Key::new(hmac::HMAC_SHA256, material);
         let derived = hmac::sign(&key, b"seedbed: digests of secrets");
-        Self { secret: Secret::new(HEXLOWER.encode(derived.as_ref())), is_transient: false }
+        Self { secret: Secret::new(HEXLOWER.encode(derived.as_ref())), is_transient: false, earlier: None }
+    }
+
+    #[must_use]
+    pub fn transient(self) -> Self {
+        Self { is_transient: true, ..self }
+    }
+
+    #[must_use]
+    pub fn with_earlier(self, earlier: Option<Self>) -> Self {
+        Self { earlier: earlier.map(Box::new), ..self }
     }
 
     fn sign(&self, message: &Value) -> String {
@@ -127,7 +139,7 @@ impl SecretDigests {
         key.sign(&json!([self.salt, name, value]))
     }
 
-    pub fn is_made_with(&self, key: &DigestKey) -> bool {
+    fn is_made_with(&self, key: &DigestKey) -> bool {
         self.key_id == key.id()
     }
 
@@ -144,7 +156,7 @@ impl SecretDigests {
 
     /// Whether a secret still has its value; `None` without its digest, or without the key that has made it.
     pub fn matches(&self, key: Option<&DigestKey>, name: &str, value: &str) -> Option<bool> {
-        let key = key.filter(|key| self.is_made_with(key))?;
+        let key = [key, key?.earlier.as_deref()].into_iter().flatten().find(|key| self.is_made_with(key))?;
         let recorded = self.values.get(name)?;
         Some(*recorded == self.digest(key, name, value))
     }

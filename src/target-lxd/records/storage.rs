@@ -1,13 +1,15 @@
-//! Writes the inventory to its profile.
+//! The profile of the inventory, and the key in the configuration of the server.
 
 use hyper::Method;
 use serde_json::{Map, Value, json};
 use tokio::time::sleep;
 
+use super::keys::SERVER_KEY;
 use super::lease::RENEWAL_INTERVAL;
 use super::{CONFIG_KEY, INVENTORY, parts, profile};
 use crate::paths;
 use crate::write::requests::write;
+use seedbed_api::paths::SERVER;
 use seedbed_client::{Client, ClientError};
 use seedbed_model::{Key, ProjectName};
 use seedbed_target::TargetError;
@@ -19,7 +21,13 @@ pub async fn store((client, home): (&Client, &ProjectName), text: &str) -> Resul
     written.map_err(|error| TargetError::not_ready(format!("cannot write {key}: {error}")))
 }
 
-async fn write_record(client: &Client, key: &Key, text: &str) -> Result<(), ClientError> {
+/// Gives the server the key of the records, or removes it for an empty text. The caller has the lock.
+pub async fn store_key(client: &Client, text: &str) -> Result<(), ClientError> {
+    write(client, Method::PATCH, SERVER, &json!({ "config": { SERVER_KEY: text } })).await
+}
+
+/// The same as [`store`] for the profile with this key.
+pub async fn write_record(client: &Client, key: &Key, text: &str) -> Result<(), ClientError> {
     let (path, (head, parts)) = (paths::of_object(key, None), parts::split(text));
     let held = match client.get::<Value>(&path).await {
         Err(error) if error.status() == Some(404) => {

@@ -71,18 +71,10 @@ fn masked_digests(declared: &Spec) -> BTreeMap<String, String> {
     found
 }
 
-/// What [`Inventory::record`] has done.
-#[derive(Default)]
-pub struct RecordedValues {
-    pub has_changed: bool,
-    /// Whether it has replaced digests of secrets that were made with another key.
-    pub has_replaced_key: bool,
-}
-
 impl Inventory {
-    /// Records the digests of these values, for the objects that have an entry.
-    pub fn record(&mut self, in_place: &ValuesInPlace) -> RecordedValues {
-        let mut recorded = RecordedValues::default();
+    /// Records the digests of these values, for the objects that have an entry. Returns whether that has changed any.
+    pub fn record(&mut self, in_place: &ValuesInPlace) -> bool {
+        let mut has_changed = false;
         for (key, values) in &in_place.0 {
             let Some(held) = self.get(key) else { continue };
             let earlier =
@@ -93,14 +85,13 @@ impl Inventory {
                 .map(|merged| merged_values::overlaid(earlier.as_ref(), &self.digests(key, merged)));
             let mut secrets = held.secrets.clone();
             if let Some(digest_key) = self.digest_key.as_ref().filter(|_| !values.secrets.is_empty()) {
-                recorded.has_replaced_key |= secrets.as_ref().is_some_and(|held| !held.is_made_with(digest_key));
                 secrets = SecretDigests::extended(secrets.as_ref(), digest_key, key, &values.secrets);
             }
             if merged != held.merged || secrets != held.secrets {
                 let entry = self.entry(key);
                 entry.merged = merged;
                 entry.secrets = secrets;
-                recorded.has_changed = true;
+                has_changed = true;
             }
             // Without a key, nothing would be left to compare the secret parts with.
             if self.digest_key.is_some()
@@ -109,9 +100,9 @@ impl Inventory {
             {
                 let before = declaration.clone();
                 digests::replace(&mut declaration.0, &values.masked_digests);
-                recorded.has_changed |= *declaration != before;
+                has_changed |= *declaration != before;
             }
         }
-        recorded
+        has_changed
     }
 }

@@ -5,9 +5,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use crate::records::earlier_files::{self, EarlierFiles, PathUndo};
 use crate::records::history;
 use crate::records::inventory::Inventory;
-use crate::records::undo::{HistoryKey, UNDO_BYTES_MAX};
-use seedbed_kinds::data;
-use seedbed_kinds::data::DataId;
+use crate::records::undo::{RootUuids, UNDO_BYTES_MAX, UndoRecord};
+use seedbed_kinds::data::{self, DataId, KeptRecord, LossCause};
 use seedbed_kinds::instance::service::files::{DeclaredFile, disk_of};
 use seedbed_kinds::instance::service::{AFTER, FILES, HEALTH};
 use seedbed_kinds::records::confirmation::RemainingChange;
@@ -24,14 +23,11 @@ pub struct ServerPast {
     pub absent: BTreeMap<Key, BTreeMap<String, Vec<String>>>,
     /// What does not return.
     pub left: Vec<RemainingChange>,
+    pub roots: RootUuids,
 }
 
 /// The records of the applies after a revision.
-pub fn since(
-    revision: Revision,
-    (inventory, key): (&Inventory, Option<&HistoryKey>),
-    state: &ClusterState,
-) -> Result<Vec<PriorObjects>, TargetError> {
+pub fn since(revision: Revision, inventory: &Inventory, state: &ClusterState) -> Result<Vec<UndoRecord>, TargetError> {
     let unknown = || {
         TargetError::invalid(format!(
             "the history has no revision {revision}: list them with `{}`",
@@ -43,19 +39,15 @@ pub fn since(
     for apply in history::since(&inventory.history, revision).ok_or_else(unknown)? {
         let failed = |why: &str| {
             let text = format!("cannot roll back the apply {} ({}): {why}", apply.revision, apply.by);
-            TargetError::invalid(format!("{text}; apply the earlier manifests instead"))
+            TargetError::invalid(format!("{text}; or apply the earlier manifests"))
         };
-        let lost = || {
-            failed(&format!(
-                "its client had no history key, or the newer records fill the {} KiB for them",
-                UNDO_BYTES_MAX >> 10
-            ))
+        let why = match apply.undo {
+            Some(_) => "its record has the key in that client's `history.key`: run the command there".to_owned(),
+            None => {
+                format!("its client had no key, or the newer records fill the {} KiB for them", UNDO_BYTES_MAX >> 10)
+            }
         };
-        let text = apply.undo.as_deref().ok_or_else(lost)?;
-        let objects =
-            key.and_then(|key| key.decrypt(apply.revision, text)).map(|it| PriorObjects { objects: it.objects });
-        let needs_key = "its record needs the file `history.key` of that client (for seedbed-watch@.service, set SEEDBED_CONF=/etc/seedbed)";
-        let objects: PriorObjects = objects.ok_or_else(|| failed(needs_key))?;
+        let objects = apply.undo_record(&inventory.keys).ok_or_else(|| failed(&why))?;
         let has_no_id = |it: &&Object| DataId::of(it).is_some_and(|id| !holders.contains_key(&id));
         without_id.extend(
             objects.objects.iter().filter_map(|it| it.object.as_ref()).filter(has_no_id).map(|it| it.key.clone()),
@@ -71,9 +63,20 @@ pub fn since(
     Ok(applies)
 }
 
+/// The roots before these applies.
+pub fn roots(applies: &[UndoRecord]) -> RootUuids {
+    // Of two entries for one id, the later one stays.
+    applies.iter().rev().flat_map(|apply| apply.roots.clone()).collect()
+}
+
 /// The objects before these applies, with their files.
-pub fn before(mut applies: Vec<PriorObjects>, state: &ClusterState) -> ServerPast {
+pub fn before(applies: Vec<UndoRecord>, state: &ClusterState) -> ServerPast {
+    let roots = roots(&applies);
+    let mut applies: Vec<PriorObjects> =
+        applies.into_iter().map(|apply| PriorObjects { objects: apply.objects }).collect();
     let holders = data::holders(state);
+    let pruned = KeptRecord::all(state).filter(|record| record.kept.cause() == Some(LossCause::Deleted));
+    let pruned: Vec<Object> = pruned.flat_map(|record| record.objects(state)).collect();
     let mut left = Vec::new();
     let mut paths = BTreeMap::<Key, EarlierFiles>::new();
     let present_key = |object: &Object| {
@@ -85,10 +88,12 @@ pub fn before(mut applies: Vec<PriorObjects>, state: &ClusterState) -> ServerPas
             // The undo orders the versions of an object, and the generations of a server are hashes.
             object.generation = Generation(number);
             let Some((files, devices)) = earlier_files::take(&mut object.spec) else {
-                // A trial deletes nothing before its verdict.
-                let is_spared =
-                    *action == PriorAction::Delete && DataId::of(object).is_some_and(|id| holders.contains_key(&id));
-                let kept = keep_service(object, state.get(&object.key));
+                // A trial deletes nothing before its verdict, and a pruned instance returns with its files.
+                let id = DataId::of(object);
+                let returning = pruned.iter().find(|pruned| DataId::of(pruned) == id);
+                let is_spared = *action == PriorAction::Delete
+                    && (returning.is_some() || id.is_some_and(|id| holders.contains_key(&id)));
+                let kept = keep_service(object, returning.or(state.get(&object.key)));
                 left.extend(kept.filter(|change| !is_spared && !left.contains(change)));
                 continue;
             };
@@ -132,7 +137,7 @@ pub fn before(mut applies: Vec<PriorObjects>, state: &ClusterState) -> ServerPas
     let (objects, unmerged) =
         Undo::of(applies).target(&UndoTerms { recreates_empty: true, ..UndoTerms::default() }, state);
     left.extend(unmerged);
-    ServerPast { objects, absent, left }
+    ServerPast { objects, absent, left, roots }
 }
 
 pub fn not_rolled_back(change: &RemainingChange) -> Finding {
@@ -142,7 +147,7 @@ pub fn not_rolled_back(change: &RemainingChange) -> Finding {
 /// A key that an apply has renamed and that exists again, with the object that has its data. Only for the records of earlier
 /// releases, which have no ids: the planner would take the later object for the earlier one.
 fn reused_name<'a>(
-    apply: &'a PriorObjects,
+    apply: &'a UndoRecord,
     without_id: &BTreeSet<Key>,
     state: &'a ClusterState,
 ) -> Option<(&'a Key, &'a Key)> {

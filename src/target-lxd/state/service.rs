@@ -2,7 +2,7 @@
 //!
 //! The state gets them from the declarations, except for what is still to be done. The planner then finds that as a difference.
 
-use seedbed_model::{ApplyMode, ClusterState, Code, Desired, Finding, Key, Object, Secret, Severity, Spec, printable};
+use seedbed_model::{ApplyMode, ClusterState, Desired, Key, Object, Secret, Spec};
 use serde_json::{Map, Value, json};
 
 use crate::mapping::instance::STATE;
@@ -15,7 +15,6 @@ use seedbed_kinds::directives::RENAMED_FROM;
 use seedbed_kinds::instance::service::files::{self, CONTENT, DeclaredFile};
 use seedbed_kinds::instance::service::{AFTER, FILES, HEALTH};
 use seedbed_kinds::instance::{PowerState, power};
-use seedbed_kinds::tables::inline_secret;
 use seedbed_plan::effective::is_instance;
 
 /// Stands for a text that no apply has written. It could hold a secret of the guest.
@@ -125,39 +124,4 @@ fn add_deletions(instance: &mut Object, record: &ServiceRecord, declared: &Spec,
         applied.as_object_mut().into_iter().for_each(|applied| drop(applied.insert(path.clone(), file.clone())));
         held.insert(path.clone(), file);
     }
-}
-
-/// A note for each command that the inventory is about to record as plain text, or an error if it has a secret.
-pub fn recorded_commands(desired: &Desired, inventory: &Inventory) -> Vec<Finding> {
-    let mut notes = Vec::new();
-    for (key, declared) in &desired.objects {
-        for (path, file) in files::of(&declared.spec) {
-            if file.may_be_deleted()
-                && file.on_change.len() > 1
-                && inventory.service(key).files.deletable.get(&path) != Some(&file.on_change)
-            {
-                let text = format!(
-                    "{key}: readers of the inventory will see the `on_change` of {}, which has `delete: allow`",
-                    printable(&path)
-                );
-                let finding = if file.on_change.iter().any(|word| has_literal_secret(word)) {
-                    Code::InvalidFile
-                        .error(format!("{text} and a secret"))
-                        .helping("let it read the secret from a file")
-                } else {
-                    let warning =
-                        Code::InvalidFile.warning(text).helping("if it has a secret, let it read that from a file");
-                    Finding { severity: Severity::Note, ..warning }
-                };
-                notes.push(finding);
-            }
-        }
-    }
-    notes
-}
-
-/// A variable, a substitution of a shell and a path only say where a secret is.
-fn has_literal_secret(argument: &str) -> bool {
-    let is_literal = |secret: &str| !secret.trim_start_matches(['"', '\'']).starts_with(['$', '`', '/']);
-    argument.lines().any(|line| inline_secret::start(line).is_some_and(|start| is_literal(&line[start..])))
 }

@@ -1,16 +1,21 @@
 //! An LXD or Incus as a [`Target`]. `server` has its objects, plans and commits, and the other files one further part each.
 
 mod inspection;
+mod kept;
 mod lease;
 mod ownership;
+mod resume;
 mod server;
 mod sources;
 
 use futures_util::future::BoxFuture;
 
+use crate::link::READ_LIMIT;
+use crate::snapshot::clock;
 use seedbed_api::PlanRequest;
 use seedbed_manifest::Dialect;
-use seedbed_target::{Capability, Target, TargetCapabilities, TargetFuture};
+use seedbed_model::Timestamp;
+use seedbed_target::{Capability, OpenTrials, Target, TargetCapabilities, TargetFuture, UndoneTrial};
 
 pub use server::LxdTarget;
 
@@ -36,6 +41,14 @@ impl Target for LxdTarget {
 
     fn plan_binding(&self) -> Option<&str> {
         Some(&self.info.fingerprint)
+    }
+
+    fn time(&self) -> TargetFuture<'_, Timestamp> {
+        Box::pin(async move { Ok(clock::read(&self.link.client.with_timeout(READ_LIMIT)).await?) })
+    }
+
+    fn resume(&self, trials: OpenTrials) -> TargetFuture<'_, Option<UndoneTrial>> {
+        Box::pin(self.resume_open_work(trials))
     }
 
     fn tidy<'a>(&'a self, request: &'a PlanRequest) -> TargetFuture<'a, ()> {

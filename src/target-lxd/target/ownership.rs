@@ -1,10 +1,12 @@
-//! Owners, protection, holds and the history. All of them are in the inventory, so none writes to the objects of users.
+//! Owners, protection, holds and the history. All of them are in the inventory, and only protection reaches the objects of users.
 
 use super::server::LxdTarget;
+use crate::records::entry::InventoryEntry;
 use crate::records::history::PastApply;
-use crate::records::inventory::{Inventory, InventoryEntry};
+use crate::records::inventory::Inventory;
 use crate::snapshot::ServerSnapshot;
 use crate::write::bookkeeping::at_rest;
+use crate::write::protection;
 use seedbed_api::ManageRequest;
 use seedbed_kinds::directives::prunes_strictly;
 use seedbed_kinds::hold::HoldSpec;
@@ -85,7 +87,9 @@ impl LxdTarget {
             let mut inventory = Inventory::of(&snapshot)?;
             change(&mut inventory, &snapshot)?;
             inventory.bind(&snapshot);
-            self.link.store(&inventory.text()).await
+            self.link.store(&inventory.text()).await?;
+            let refusal = protection::enforce(&self.link, &inventory, &snapshot).await.pop();
+            refusal.map_or(Ok(()), |refusal| Err(TargetError::not_ready(refusal)))
         };
         self.link.locked(locked).await
     }

@@ -13,12 +13,14 @@ use crate::info::Info;
 use crate::link::{LastRead, READ_LIMIT, ServerLink};
 use crate::records::inventory::Inventory;
 use crate::records::lease::remove_records;
+use crate::records::storage::store_key;
 use crate::records::values_in_place::ValuesInPlace;
 use crate::snapshot::stale_profiles::StaleProfiles;
 use crate::snapshot::{ServerSnapshot, unmanaged};
 use crate::write::bookkeeping::{tidy, tidy_inventory};
 use crate::write::commit::commit;
 use crate::write::control::ApplyControl;
+use crate::write::protection;
 use crate::{omissions, planning, refusals, view};
 use seedbed_api::{ApplyReply, ApplyRequest, ObjectsReply, PlanRequest};
 use seedbed_client::Client;
@@ -54,7 +56,7 @@ impl LxdTarget {
         }
     }
 
-    /// Names the file whose key encrypts what `apply --revision` needs, and makes the digests of secrets. The first apply creates it.
+    /// Names the file with the key of the records, for a client that cannot have that of the server.
     #[must_use]
     pub fn with_history_key(mut self, file: Option<PathBuf>) -> Self {
         self.link.history_key = file;
@@ -75,19 +77,30 @@ impl LxdTarget {
     /// that the request has overcome, and records the missing digests. Usually there are none, and nothing is sent.
     pub(super) async fn tidy_records(&self, request: &PlanRequest) -> Result<(), TargetError> {
         let is_due = |last: &mut LastRead| {
-            let tidied = tidy_inventory(&self.link, request, &last.in_place, &last.snapshot);
+            let tidied = tidy_inventory(request, &last.in_place, &last.snapshot);
             tidied.is_ok_and(|inventory| inventory.is_some())
         };
         let Some(last) = self.last.lock().take_if(is_due) else { return Ok(()) };
         tidy(&self.link, &self.control, request, last).await
     }
 
-    /// Removes the inventory and the locks. The objects stay.
+    /// Removes the inventory, its key, the guards and the locks. The objects stay, and so does kept data.
     ///
     /// # Errors
     /// When another apply has the lock, or the server refuses.
     pub async fn release(&self) -> Result<(), TargetError> {
-        remove_records((&self.link.client, &self.link.home().await?), &self.link.holder).await
+        let link = &self.link;
+        let from_objects = async {
+            let snapshot = link.snapshot().await?;
+            if let Some(refusal) = protection::enforce(link, &Inventory::default(), &snapshot).await.pop() {
+                return Err(TargetError::not_ready(refusal));
+            }
+            if snapshot.keys.of_server.is_some() {
+                store_key(&link.client, "").await?;
+            }
+            Ok(())
+        };
+        remove_records((&link.client, &link.home().await?), &link.holder, from_objects).await
     }
 
     /// Listens to the changes on the server. While that stream is open, a plan may read only the profiles that its events name.

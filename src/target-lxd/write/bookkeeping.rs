@@ -6,13 +6,16 @@ use std::time::Duration;
 use super::calls::CallSubject;
 use super::control::ApplyControl;
 use super::executor::execute;
+use super::kept::KeptStore;
+use super::protection;
 use crate::checks::inquiry;
 use crate::link::{LastRead, READ_LIMIT, ServerLink};
 use crate::mapping::VOLUME_MARK;
 use crate::records::inventory::Inventory;
+use crate::records::kept::KeptPhase;
 use crate::records::lease::{LockName, ServerLock};
 use crate::records::merged_values::EarlierMerges;
-use crate::records::values_in_place::{RecordedValues, ValuesInPlace};
+use crate::records::values_in_place::ValuesInPlace;
 use crate::snapshot::ServerSnapshot;
 use seedbed_api::PlanRequest;
 use seedbed_target::TargetError;
@@ -36,55 +39,65 @@ pub async fn at_rest(
     link: &ServerLink,
     control: &ApplyControl,
 ) -> Result<ServerSnapshot, TargetError> {
-    let open = Inventory::of(&snapshot)?.open;
-    if inquiry::wait_for_operations(link, &open.keys, control).await? { link.snapshot().await } else { Ok(snapshot) }
+    let inventory = Inventory::of(&snapshot)?;
+    let unfinished = inventory.kept.iter().filter(|(_, entry)| entry.phase != KeptPhase::Kept);
+    let mut keys = inventory.open.keys.clone();
+    keys.extend(unfinished.flat_map(|(id, entry)| [entry.key.clone(), entry.kept_key(id)]));
+    let snapshot =
+        if inquiry::wait_for_operations(link, &keys, control).await? { link.snapshot().await? } else { snapshot };
+    if !inventory.has_unfinished_kept() {
+        return Ok(snapshot);
+    }
+    // The journal is settled afterwards, when each object has its name.
+    let mut inventory = Inventory::stored(&snapshot)?;
+    let mut store = KeptStore { link, server: &snapshot, inventory: &mut inventory, stored: &mut None };
+    let mended = async { store.mend().await.and(store.store().await) }.await;
+    mended.map_err(|cause| {
+        TargetError::not_ready(format!("cannot finish what an earlier apply has set aside: {cause}"))
+    })?;
+    link.snapshot().await
 }
 
-/// An inventory with the digests of the values in place.
-pub struct UpdatedInventory {
-    inventory: Inventory,
-    recorded: RecordedValues,
+/// Stores the inventory at the end of some work, and returns its text. It first destroys the kept data whose time is over, and
+/// afterwards gives the protected objects their guards.
+pub async fn store_final(
+    (link, control): (&ServerLink, &ApplyControl),
+    inventory: &mut Inventory,
+    snapshot: &ServerSnapshot,
+) -> Result<String, TargetError> {
+    let mut refusals = KeptStore { link, server: snapshot, inventory, stored: &mut None }.destroy_expired().await;
+    let text = inventory.text();
+    link.store(&text).await?;
+    refusals.extend(protection::enforce(link, inventory, snapshot).await);
+    refusals.iter().for_each(|refusal| control.report(&format!("warning: {refusal}")));
+    Ok(text)
 }
 
-impl UpdatedInventory {
-    fn of(link: &ServerLink, in_place: &ValuesInPlace, snapshot: &ServerSnapshot) -> Result<Self, TargetError> {
-        let mut inventory = Inventory::of(snapshot)?;
-        if in_place.has_secrets() {
-            inventory.digest_key = link.lasting_digest_key();
-        }
-        let recorded = inventory.record(in_place);
-        Ok(Self { inventory, recorded })
-    }
-
-    async fn store(
-        &self,
-        (link, control): (&ServerLink, &ApplyControl),
-        snapshot: &mut ServerSnapshot,
-    ) -> Result<(), TargetError> {
-        if self.recorded.has_replaced_key {
-            control.report(
-                "warning: the client of an earlier apply can no longer compare these secrets: give all clients one history.key",
-            );
-        }
-        link.store(snapshot.inventory.insert(self.inventory.text())).await
-    }
+/// Whether an apply without changes has to create the key of the records.
+fn lacks_key(inventory: &Inventory, in_place: &ValuesInPlace, snapshot: &ServerSnapshot) -> bool {
+    let keys = &inventory.keys;
+    let has_records = inventory.awaits_sealing || keys.of_file.is_some() && !inventory.history.is_empty();
+    let may_have_one = keys.of_server.is_none() && (keys.of_file.is_none() || !snapshot.access.is_restricted());
+    may_have_one && (has_records || in_place.has_secrets())
 }
 
 /// The inventory as an apply without changes leaves it; `None` if that has nothing to close or to record.
 pub fn tidy_inventory(
-    link: &ServerLink,
     request: &PlanRequest,
     in_place: &ValuesInPlace,
     snapshot: &ServerSnapshot,
-) -> Result<Option<UpdatedInventory>, TargetError> {
-    let mut updated = UpdatedInventory::of(link, in_place, snapshot)?;
-    let inventory = &mut updated.inventory;
+) -> Result<Option<Inventory>, TargetError> {
+    let mut inventory = Inventory::of(snapshot)?;
+    let has_recorded = inventory.record(in_place);
     let superseded = inventory.failures.extract_if(.., |key, failure| failure.is_superseded(key, request)).count();
-    let is_due = updated.recorded.has_changed
+    let is_due = has_recorded
         || superseded > 0
+        || inventory.awaits_sealing
+        || lacks_key(&inventory, in_place, snapshot)
         || !inventory.open.is_empty()
-        || !inventory.missing_marks(&request.desired, snapshot).is_empty();
-    Ok(is_due.then_some(updated))
+        || !inventory.missing_marks(&request.desired, snapshot).is_empty()
+        || !protection::calls(&inventory, snapshot).is_empty();
+    Ok(is_due.then_some(inventory))
 }
 
 /// Stores that inventory, unless another apply is at work: that one closes the journal itself.
@@ -112,24 +125,27 @@ pub async fn store_tidied(
     in_place: &ValuesInPlace,
     mut snapshot: ServerSnapshot,
 ) -> Result<ServerSnapshot, TargetError> {
-    if let Some(mut updated) = tidy_inventory(link, request, in_place, &snapshot)? {
-        bind((link, control), request, &mut updated.inventory, &mut snapshot).await;
-        updated.store((link, control), &mut snapshot).await?;
+    if lacks_key(&Inventory::stored(&snapshot)?, in_place, &snapshot) {
+        link.create_key(&mut snapshot).await?;
+    }
+    if let Some(mut inventory) = tidy_inventory(request, in_place, &snapshot)? {
+        bind((link, control), request, &mut inventory, &mut snapshot).await;
+        snapshot.inventory = Some(store_final((link, control), &mut inventory, &snapshot).await?);
     }
     Ok(snapshot)
 }
 
 /// Records the values in place after an apply has written, and the merged values that a rollback has restored.
 pub async fn store_digests(
-    (link, control): (&ServerLink, &ApplyControl),
+    link: &ServerLink,
     in_place: &ValuesInPlace,
     restored: EarlierMerges,
     snapshot: &mut ServerSnapshot,
 ) -> Result<(), TargetError> {
-    let mut updated = UpdatedInventory::of(link, in_place, snapshot)?;
-    let has_restored = updated.inventory.restore_merged(restored);
-    if has_restored || updated.recorded.has_changed {
-        updated.store((link, control), snapshot).await?;
+    let mut inventory = Inventory::of(snapshot)?;
+    let has_recorded = inventory.record(in_place);
+    if inventory.restore_merged(restored) || has_recorded {
+        link.store(snapshot.inventory.insert(inventory.text())).await?;
     }
     Ok(())
 }

@@ -20,9 +20,14 @@ use seedbed_kinds::instance::{Instance, PowerState};
 use seedbed_kinds::project::default_profile_key;
 use seedbed_kinds::remote_image::DeclaredImage;
 use seedbed_model::{CollectMap as _, Config, Key, MemberName, Phase, Spec};
+use seedbed_plan::effective::is_instance;
 
 /// How many seconds an instance may take to stop.
 const STOP_SECONDS: u32 = 30;
+
+/// The verbs of the calls that put other data under the name of an object.
+pub const REBUILD: &str = "rebuild";
+pub const RESTORE: &str = "give back";
 
 /// One write.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -68,6 +73,21 @@ pub enum WriteRequest {
         image: Value,
         alias: Value,
     },
+    /// Several requests, which the inventory has to follow.
+    Kept(KeptCall),
+}
+
+/// What a call does with [kept data](super::kept).
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum KeptCall {
+    /// It sets its object aside.
+    Prune,
+    /// It sets an instance aside, and creates it again from this `source`.
+    Rebuild(Value),
+    /// It sets an instance aside, and gives its name and its settings to the root with this id.
+    Exchange(String),
+    /// It gives pruned data its name. An instance also gets this edit of the settings that it had.
+    Return { id: String, before: Spec, after: Spec },
 }
 
 /// An object as it is stored, or as it is to be.
@@ -109,8 +129,8 @@ impl CallSubject<'_> {
         }
     }
 
-    /// The calls that delete it. A hung instance is ended by force.
-    pub fn delete(self, stored: &ObjectContent) -> Vec<ApiCall> {
+    /// The calls that delete it, or set it aside. A hung instance is ended by force.
+    pub fn delete(self, stored: &ObjectContent, is_kept: bool) -> Vec<ApiCall> {
         let path = match self.key.kind.as_str() {
             DeclaredImage::KIND => self.alias_path(),
             _ => paths::of_object(self.key, self.location()),
@@ -121,8 +141,26 @@ impl CallSubject<'_> {
         {
             call.request = WriteRequest::End(body.clone());
         }
-        let delete = (!self.comes_with_project()).then(|| self.call("delete", path, WriteRequest::Delete));
+        let delete = match is_kept {
+            true => Some(self.kept("set aside", KeptCall::Prune)),
+            false => (!self.comes_with_project()).then(|| self.call("delete", path, WriteRequest::Delete)),
+        };
         stop.into_iter().chain(delete).collect()
+    }
+
+    /// The calls that create it from the kept data `id`, which was `kept`.
+    pub fn restore(self, id: &str, kept: &ObjectContent, wanted: &ObjectContent) -> Vec<ApiCall> {
+        let mut stopped = kept.clone();
+        stopped.spec.0.remove(STATE);
+        let mut calls = self.put(Some(&stopped), wanted);
+        // The profiles and networks that an instance had may be gone, so it gets its new settings at once.
+        let is_edit = |call: &mut ApiCall| is_instance(self.key) && matches!(call.request, WriteRequest::Edit { .. });
+        let (before, after) = match calls.extract_if(.., is_edit).next().map(|call| call.request) {
+            Some(WriteRequest::Edit { before, after }) => (before, after),
+            _ => Default::default(),
+        };
+        calls.insert(0, self.kept(RESTORE, KeptCall::Return { id: id.to_owned(), before, after }));
+        calls
     }
 
     /// The calls that give it the name of `new`. An instance is stopped for that.
@@ -170,16 +208,29 @@ impl CallSubject<'_> {
         self.call(action, paths::below_object(self.key, "/state", None), request)
     }
 
-    pub fn rebuild(self, image: &str) -> ApiCall {
-        let request = WriteRequest::Post(json!({ "source": image::request_source(image) }));
-        self.call("rebuild", paths::below_object(self.key, "/rebuild", None), request)
+    /// The call that gives a stopped instance a root from an image, or else the `kept` one.
+    pub fn rebuild(self, image: &str, kept: Option<&str>) -> ApiCall {
+        match kept {
+            Some(id) => self.kept(RESTORE, KeptCall::Exchange(id.to_owned())),
+            None => self.kept(REBUILD, KeptCall::Rebuild(image::request_source(image))),
+        }
     }
 
     /// The call that gives a volume its mark.
     pub fn mark(self, mark: &str) -> ApiCall {
-        let (before, mut after) = (Spec::default(), Spec::default());
-        after.set_config(&[(mapping::VOLUME_MARK, mark)].into());
+        self.set_keys(&Config::default(), &[(mapping::VOLUME_MARK, mark)].into())
+    }
+
+    /// The call that replaces some keys of an instance or a volume by others.
+    pub fn set_keys(self, removed: &Config, added: &Config) -> ApiCall {
+        let (mut before, mut after) = (Spec::default(), Spec::default());
+        before.set_config(removed);
+        after.set_config(added);
         self.call("mark", paths::of_object(self.key, self.location()), WriteRequest::Edit { before, after })
+    }
+
+    fn kept(self, verb: &'static str, call: KeptCall) -> ApiCall {
+        self.call(verb, paths::of_object(self.key, self.location()), WriteRequest::Kept(call))
     }
 
     fn put_once(self, before: Option<&ObjectContent>, after: &ObjectContent) -> Vec<ApiCall> {

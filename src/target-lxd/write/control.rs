@@ -43,20 +43,17 @@ impl ApplyControl {
         self.deadline.lock().is_some()
     }
 
-    /// As much of this time as is left of the trial.
-    pub fn within_trial(&self, time: Duration) -> Duration {
-        let deadline = *self.deadline.lock();
-        deadline.map_or(time, |deadline| time.min(deadline.saturating_duration_since(std::time::Instant::now())))
+    /// Whether the deadline of a trial has passed.
+    pub fn is_late(&self) -> bool {
+        self.deadline.lock().is_some_and(|deadline| deadline < std::time::Instant::now())
     }
 
     /// Like [`Self::check`], and fails once a trial has waited too long for an instance.
     pub fn check_deadline(&self, instance: &seedbed_model::Key) -> Result<(), TargetError> {
-        let deadline = *self.deadline.lock();
-        match deadline {
-            Some(deadline) if deadline < std::time::Instant::now() => {
-                Err(TargetError::not_ready(format!("{instance} was not healthy in time")))
-            }
-            _ => self.check(),
+        if self.is_late() {
+            Err(TargetError::not_ready(format!("{instance} was not healthy in time")))
+        } else {
+            self.check()
         }
     }
 
@@ -75,7 +72,7 @@ impl ApplyControl {
     pub fn check(&self) -> Result<(), TargetError> {
         if self.is_interrupted.load(Ordering::Relaxed) {
             let trial = if self.is_on_trial() {
-                format!(" on trial, and is not rolled back until you run `{}`", suggest!("rollback"))
+                format!(" on trial: the next apply finishes or undoes that, and so does `{}`", suggest!("rollback"))
             } else {
                 String::new()
             };

@@ -22,6 +22,7 @@ pub(super) async fn execute(client: &Client, ApiCall { path, request, .. }: &Api
         WriteRequest::Edit { before, after } => edit(client, path, before, after).await,
         WriteRequest::Migrate { body, source } => migrate(client, path, body, source).await,
         WriteRequest::PutOrPost { body, collection } => put_or_post(client, path, collection, body).await,
+        WriteRequest::Kept(_) => Err(reported(&Value::Null, "only an apply sets data aside")),
         WriteRequest::Pull { image, alias } => images::pull(client, path, image, alias).await,
         WriteRequest::Import { fingerprint, files, alias } => {
             images::import(client, path, fingerprint, files, alias).await

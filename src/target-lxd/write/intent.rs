@@ -41,7 +41,8 @@ pub fn of(step: &WriteStep<'_>, inventory: &Inventory, (desired, before): (&Desi
     }
     let started = |key: &Key| Some((key.to_string(), started_at(before, key)?.to_owned()));
     let passing = Spec([("devices".to_owned(), json!(step.passing))].into_iter().collect_map());
-    let is_copied = planned.earlier_key().is_some_and(|old| seedbed_kinds::is_local(&old)) || step.moves;
+    let is_copied =
+        planned.earlier_key().is_some_and(|old| seedbed_kinds::is_local(&old)) || step.moves || planned.is_rebuild();
     let is_identified = held.uuid.is_some() || held.mark.is_some() || held.created_at.is_some_and(|at| at > 0);
     let is_deletable = DataId::applies_to(key) && management.as_ref().is_some_and(|it| it.may_delete);
     let precondition = planned.precondition.filter(|_| planned.action != Action::Create);
@@ -70,6 +71,7 @@ pub fn of(step: &WriteStep<'_>, inventory: &Inventory, (desired, before): (&Desi
         change: PastChange::of(planned),
         is_repair: planned.earlier_key().is_none()
             && !step.moves
+            && !planned.is_rebuild()
             && (planned.action != Action::Update || has_known_values)
             && recorded.is_some_and(|it| it.digests == digests && Some(&it.management) == management.as_ref()),
         before: version,
@@ -82,6 +84,7 @@ pub fn of(step: &WriteStep<'_>, inventory: &Inventory, (desired, before): (&Desi
         passing: (!step.passing.is_empty()).then(|| inventory.digests(key, &passing)),
         outdated: planned.restart_needed.iter().filter_map(started).collect_map(),
         identity: (is_deletable && (is_copied || !is_identified)).then(DataIdentity::default),
+        origin: planned.kept_data().and_then(|id| inventory.kept.get(id)?.entry.origin.clone()),
         is_copied,
         management,
         digests,

@@ -25,11 +25,24 @@ pub struct ApplyProgress {
     pub remarks: Vec<String>,
     /// Whether its trial has passed.
     pub has_passed: bool,
+    /// Whether its witnesses, or the stop of a pruned instance, have failed its trial.
+    is_rejected: bool,
     /// What it cannot undo, if it is a rollback.
     pub left: Vec<RemainingChange>,
 }
 
 impl ApplyProgress {
+    /// Notes that a trial has failed with this error, and returns it.
+    pub fn reject(&mut self, error: TargetError) -> TargetError {
+        self.is_rejected = true;
+        error
+    }
+
+    /// Whether the server or an instance has spoken against the apply. An outage says nothing about it.
+    pub fn has_verdict(&self) -> bool {
+        self.is_rejected || !self.failed.is_empty()
+    }
+
     /// Adds what was done and what was not to an error of an apply that has begun.
     pub fn explain(&self, error: TargetError) -> TargetError {
         if self.all.is_empty() {

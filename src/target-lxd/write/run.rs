@@ -2,34 +2,37 @@
 //! as that is possible, and the apply goes on with what does not depend on it.
 
 mod identity;
+mod kept;
 mod restore;
 
 use std::collections::BTreeSet;
 
 use serde_json::Value;
-use tokio::time::Instant;
 
-use super::calls::{ApiCall, CallSubject};
+use super::calls::{ApiCall, CallSubject, REBUILD, WriteRequest};
 use super::control::ApplyControl;
 use super::dependents::FailedChanges;
 use super::executor::execute_past_profiles;
 use super::progress::ApplyProgress;
 use super::service::{InstanceService, failed};
 use super::steps::{DeviceEdit, HTTPS_ADDRESS, InstancePause, WriteStage, WriteStep};
-use super::trial::ClientTrial;
-use super::{intent, masking, turn};
+use super::trial::{self, TrialEnd};
+use super::{intent, masking, protection, turn};
 use crate::link::ServerLink;
 use crate::mapping::instance;
 use crate::paths;
+use crate::records::entry::InventoryEntry;
 use crate::records::history::ApplyEnding;
-use crate::records::inventory::{Inventory, InventoryEntry, ServiceRecord};
+use crate::records::inventory::{Inventory, ServiceRecord, uuid};
 use crate::records::journal::WriteIntent;
+use crate::records::trial::TrialContents;
 use crate::snapshot::ServerSnapshot;
 use seedbed_client::ClientError;
+use seedbed_kinds::directives::rebuild_keys;
 use seedbed_kinds::instance::PowerState;
 use seedbed_kinds::instance::service::{FILES, HEALTH, order};
 use seedbed_kinds::{self as kinds, Prune};
-use seedbed_model::{Change, Desired, Key, suggest, words};
+use seedbed_model::{Change, Desired, Key, Spec, suggest, words};
 use seedbed_plan::Action;
 use seedbed_target::{Outage, TargetError, TargetErrorKind};
 
@@ -45,14 +48,13 @@ pub struct ApplySetting<'a> {
     /// The server when the plan was made.
     pub before: &'a ServerSnapshot,
     /// With `--rollback`, the instances that must stay healthy.
-    pub trial: Option<&'a ClientTrial<'a>>,
+    pub trial: Option<&'a TrialContents>,
 }
 
 struct ApplyRun<'a> {
     setting: ApplySetting<'a>,
     inventory: &'a mut Inventory,
     progress: &'a mut ApplyProgress,
-    begun: Instant,
     /// The text of the inventory on the server.
     stored: Option<String>,
     failed: FailedChanges,
@@ -83,9 +85,14 @@ pub async fn all(
     for step in steps.iter().filter(|step| step.calls.iter().any(|call| call.verb == "restart")) {
         inventory.entry(&step.planned.key).awaits_restart = true;
     }
+    let watching = steps.iter().filter(|step| step.has_call(&[REBUILD]) && watches_keys(step, inventory));
+    let newly_owed: Vec<Key> = watching.map(|step| step.planned.stored_key()).collect();
+    for key in &newly_owed {
+        inventory.entry(key).awaits_rebuild = uuid(setting.before, key).map(str::to_owned);
+    }
     let (stored, failed, tried) = (setting.before.inventory.clone(), FailedChanges::default(), BTreeSet::new());
-    let (begun, paused, prepared) = (Instant::now(), Vec::new(), Vec::new());
-    let mut run = ApplyRun { setting, inventory, progress, begun, stored, failed, tried, paused, prepared };
+    let (paused, prepared) = (Vec::new(), Vec::new());
+    let mut run = ApplyRun { setting, inventory, progress, stored, failed, tried, paused, prepared };
     let after_verdict = steps.iter().position(|step| step.stage >= WriteStage::Deletions && setting.trial.is_some());
     let (changes, deletions) = steps.split_at(after_verdict.unwrap_or(steps.len()));
     let ended = async {
@@ -95,8 +102,20 @@ pub async fn all(
     }
     .await;
     run.take_back(None).await;
+    if ended.is_ok() && run.progress.begun.is_empty() {
+        newly_owed.iter().for_each(|key| run.change_entry(key, |entry| entry.awaits_rebuild = None));
+    }
     run.inventory.journal.iter_mut().for_each(|journal| journal.intents.retain(|key, _| run.tried.contains(key)));
     (run.stored, ended)
+}
+
+/// Whether the instance of a step has `rebuild_on`, and owes no rebuild yet.
+fn watches_keys(step: &WriteStep<'_>, inventory: &Inventory) -> bool {
+    let Some((entry, Change::Put(put))) = inventory.get(&step.planned.stored_key()).zip(step.change.as_ref()) else {
+        return false;
+    };
+    let declared = put.applied.as_ref().or(entry.digests.as_ref());
+    entry.awaits_rebuild.is_none() && declared.is_some_and(|declared| !rebuild_keys(declared).is_empty())
 }
 
 /// Whether the journal announces a step only when it is the next. An object with data must never pass for ours by mistake.
@@ -129,19 +148,35 @@ impl<'a> ApplyRun<'a> {
         Ok(())
     }
 
-    /// Gives the verdict of a trial. No deletion could be rolled back, so until then their instances are only stopped.
+    /// Gives the verdict of a trial. Until then, the instances of the deletions are only stopped.
     async fn judge(&mut self, deletions: &[WriteStep<'_>]) -> Result<(), TargetError> {
-        let Some(trial) = self.setting.trial.filter(|_| self.progress.failed.is_empty()) else { return Ok(()) };
-        for step in deletions.iter().filter(|it| trial.stops_first(&it.planned.key)) {
-            let (key, cause) = (&step.planned.key, |(StepError::Refused(error) | StepError::Fatal(error))| error);
-            self.pause(step).await.map_err(cause)?;
-            self.setting.link.store(self.stored.insert(self.inventory.text())).await?;
-            for call in step.calls.iter().filter(|call| call.verb == "stop") {
-                self.call(key, call, step).await.map_err(cause)?;
+        let ApplySetting { link, control, trial, .. } = self.setting;
+        let Some(trial) = trial.filter(|_| self.progress.failed.is_empty()) else { return Ok(()) };
+        for step in deletions.iter().filter(|step| trial.stopped.contains(&step.planned.key)) {
+            match self.stop(step).await {
+                Ok(()) => {}
+                Err(StepError::Refused(error)) => return Err(self.progress.reject(error)),
+                Err(StepError::Fatal(error)) => return Err(error),
             }
         }
-        trial.judge().await?;
+        if !trial.witnesses.is_empty() {
+            self.inventory.trial.iter_mut().for_each(|open| open.is_written = true);
+            link.store(self.stored.insert(self.inventory.text())).await?;
+        }
+        if let TrialEnd::Failed(cause) = trial::judge((link, control), &trial.witnesses, trial.watch_time).await? {
+            return Err(self.progress.reject(failed(cause)));
+        }
+        self.inventory.trial = None;
         self.progress.has_passed = true;
+        Ok(())
+    }
+
+    async fn stop(&mut self, step: &WriteStep<'_>) -> Result<(), StepError> {
+        self.pause(step).await?;
+        self.setting.link.store(self.stored.insert(self.inventory.text())).await.map_err(StepError::Fatal)?;
+        for call in step.calls.iter().filter(|call| call.verb == "stop") {
+            self.call(&step.planned.key, call, step).await?;
+        }
         Ok(())
     }
 
@@ -158,17 +193,18 @@ impl<'a> ApplyRun<'a> {
             self.announce(step, later).await.map_err(StepError::Fatal)?;
         }
         self.identify_adopted(step).await?;
+        if step.needs_unguarded() {
+            let lifted = protection::lift(link, &step.planned.stored_key(), self.setting.before).await;
+            lifted.map_err(|error| step_error(&error, format!("cannot lift the protection of {key}: {error}")))?;
+        }
         for (user, call) in &stops {
             self.call(user, call, step).await?;
         }
         let service = self.service(step);
-        if let Some(service) = service.as_ref().filter(|_| step.has_call(&["rebuild"]) && !step.has_call(&["stop"])) {
-            service.wait_for_release(self.begun).await.map_err(|error| self.failure(error))?;
-        }
         for call in &step.calls {
             self.tried.insert(key.to_string());
             if let Some(service) = service.as_ref().filter(|_| ["start", "restart"].contains(&call.verb)) {
-                let written = self.write_files(service, step, step.has_call(&["create", "rebuild"]));
+                let written = self.write_files(service, step, step.has_call(&["create", REBUILD]));
                 written.await.map_err(|error| self.failure(error))?;
             }
             self.call_and_identify(call, step).await?;
@@ -205,19 +241,17 @@ impl<'a> ApplyRun<'a> {
         if let Some(record) = earlier.filter(|record| *record != ServiceRecord::default()) {
             self.inventory.set_service(key, record);
         }
+        let is_service = |spec: &Spec| [FILES, HEALTH].iter().any(|field| spec.0.contains_key(*field));
         let (spec, declared) = match &step.change {
             // The records of earlier releases have no files to roll back to.
-            Some(Change::Put(put))
-                if desired.objects.is_empty() && !put.spec.0.contains_key(FILES) && !step.changes_files() =>
-            {
+            Some(Change::Put(put)) if desired.objects.is_empty() && !is_service(&put.spec) && !step.changes_files() => {
                 return None;
             }
             Some(Change::Put(put)) => (&put.spec, put.applied.as_ref()),
             Some(_) => return None,
             None => desired.objects.get(key).map(|it| (&it.spec, Some(&it.spec)))?,
         };
-        let is_service = [FILES, HEALTH].iter().any(|field| spec.0.contains_key(*field));
-        (is_service || self.inventory.service(key) != ServiceRecord::default())
+        (is_service(spec) || self.inventory.service(key) != ServiceRecord::default())
             .then(|| InstanceService::new((link, control), key, spec, declared))
     }
 
@@ -234,7 +268,7 @@ impl<'a> ApplyRun<'a> {
     async fn activate(&mut self, service: &InstanceService<'_>, step: &WriteStep<'_>) -> Result<(), TargetError> {
         let has_started = step.has_call(&["start", "restart"]);
         // A disk may hide what was written before the start.
-        self.write_files(service, step, !has_started && step.has_call(&["create", "rebuild"])).await?;
+        self.write_files(service, step, !has_started && step.has_call(&["create", REBUILD])).await?;
         self.progress.begun.insert(step.planned.key.clone());
         service.activate((self.inventory, &mut self.stored), has_started).await
     }
@@ -318,10 +352,11 @@ impl<'a> ApplyRun<'a> {
         let on = call.member.as_ref().map(|member| format!(" on {member}")).unwrap_or_default();
         let line = format!("Waiting for {} to {} {key}{on}.", link.server, call.verb);
         let rewrites = if call.verb == "rename" { &step.rewrites[..] } else { &[] };
-        let Err(error) = control.reporting(line, execute_past_profiles(&link.client, call, rewrites.len())).await
-        else {
-            return Ok(());
+        let outcome = match &call.request {
+            WriteRequest::Kept(kept) => control.reporting(line, self.call_kept(kept, step)).await,
+            _ => control.reporting(line, execute_past_profiles(&link.client, call, rewrites.len())).await,
         };
+        let Err(error) = outcome else { return Ok(()) };
         self.prepared
             .extend(rewrites.iter().filter(|_| error.status().is_some()).map(|edit| (key.clone(), edit.clone())));
         let cause = masking::without_secrets(error.to_string(), step.change.as_ref());
@@ -342,6 +377,9 @@ impl<'a> ApplyRun<'a> {
         let intent = self.intent(step);
         self.inventory.fulfil(key, &intent);
         self.change_entry(key, |entry| entry.has_failed_turn = false);
+        if step.planned.is_rebuild() {
+            self.change_entry(key, |entry| entry.awaits_rebuild = None);
+        }
         for name in [step.planned.stored_key().to_string(), key.to_string()] {
             self.inventory.paused.remove(&name);
             self.inventory.failures.remove(&name);

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use seedbed_host::HostError;
-use seedbed_host::health::{CheckFailure, HealthState, HealthTracker, ProbePolicy};
+use seedbed_host::health::{CheckFailure, HealthState, HealthTracker};
 use seedbed_kinds::instance::service::file_disks::{NEW_DISK, not_restorable};
 use seedbed_kinds::instance::service::file_record::SyncRecord;
 use seedbed_kinds::instance::service::file_sync::FileSync;
@@ -53,12 +53,6 @@ impl<'a> InstanceService<'a> {
         declared: Option<&'a Spec>,
     ) -> Self {
         Self { link, guest: GuestAccess { client: &link.client, instance }, control, spec, declared }
-    }
-
-    /// Waits until the server has released the root of a stopped instance, whose files the plan has read before `read_at`.
-    /// A rebuild does not end the process that serves them (canonical/lxd#18629), so later writes would go to the deleted root.
-    pub async fn wait_for_release(&self, read_at: Instant) -> Result<(), TargetError> {
-        if files::of(self.spec).is_empty() { Ok(()) } else { self.wait_for_file_server(read_at).await }
     }
 
     async fn wait_for_file_server(&self, last_use: Instant) -> Result<(), TargetError> {
@@ -196,45 +190,35 @@ impl<'a> InstanceService<'a> {
     /// Waits until the check passes or has failed. An instance without a check, or one that does not run, is not waited for.
     pub async fn wait_for_health(&self) -> Result<(), TargetError> {
         let Some(policy) = HealthCheck::of(self.spec).policy().ok().flatten() else { return Ok(()) };
-        self.watch(policy, Instant::now()).await.map(drop)
-    }
-
-    /// The same for any check, which also has to pass until `until`. Returns whether the instance runs.
-    pub async fn watch(&self, policy: ProbePolicy, until: Instant) -> Result<bool, TargetError> {
-        let Some(secrets) = self.secrets_if_running().await? else { return Ok(false) };
+        let Some(secrets) = self.secrets_if_running().await? else { return Ok(()) };
         let key = self.guest.instance;
         let mut tracker = HealthTracker::new(policy.clone(), Instant::now());
         let probing = async {
             loop {
-                let result = self.guest.probe(&policy.probe, policy.timeout).await;
-                let has_passed = result.is_ok();
-                let now = Instant::now();
-                tracker.record(result, now);
-                let mut next_probe = now + tracker.pause();
+                tracker.record(self.guest.probe(&policy.probe, policy.timeout).await, Instant::now());
                 match tracker.report().state {
-                    HealthState::Healthy if has_passed && now >= until => return Ok(true),
-                    HealthState::Healthy if has_passed => next_probe = next_probe.min(until),
-                    // Only the next probes tell whether this failure counts.
-                    HealthState::Healthy => {}
-                    HealthState::Unhealthy(failure) => {
-                        return Err(failed(format!("the health check of {key} fails: {}", quoted(&failure, &secrets))));
-                    }
+                    HealthState::Healthy => return Ok(()),
+                    HealthState::Unhealthy(failure) => return Err(failed(failed_check(key, &failure, &secrets))),
                     HealthState::Starting => self.control.check_deadline(key)?,
                 }
-                self.control.check()?;
-                self.pause_until(next_probe).await?;
+                self.pause_until(Instant::now() + tracker.pause()).await?;
             }
         };
         self.control.reporting(format!("Waiting for the health check of {key}."), probing).await
     }
 
     /// The values that no output may show; `None` unless the instance runs.
-    async fn secrets_if_running(&self) -> Result<Option<Vec<String>>, TargetError> {
+    pub async fn secrets_if_running(&self) -> Result<Option<Vec<String>>, TargetError> {
         let answer: Value = self.guest.client.get(&paths::of_object(self.guest.instance, None)).await?;
         let config = decode::value(&answer["expanded_config"]).unwrap_or_default();
         let runs = instance::power(&answer) == Some(PowerState::Running);
         Ok(runs.then(|| output::secret_values(files::of(self.spec).values(), &config, self.declared)))
     }
+}
+
+/// Why an instance is unhealthy.
+pub fn failed_check(instance: &Key, failure: &CheckFailure, secrets: &[String]) -> String {
+    format!("the health check of {instance} fails: {}", quoted(failure, secrets))
 }
 
 /// The output of a guest stands in quotes, because the inventory keeps a message without what it quotes.

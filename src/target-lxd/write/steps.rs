@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::json;
 
-use super::calls::{ApiCall, CallSubject, ObjectContent, WriteRequest};
+use super::calls::{ApiCall, CallSubject, ObjectContent, REBUILD, RESTORE, WriteRequest};
 use super::handover::{DeviceChange, DeviceMap, all_devices, own_devices};
 use super::loosening;
 use super::subnets::SubnetChanges;
@@ -21,11 +21,13 @@ use crate::planned::{chosen_subnet, virtual_feature, writes};
 use crate::restarts::{is_left_stopped, stopped_for};
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::custom_volume::VolumeName;
+use seedbed_kinds::data::{DELETE_PROTECTION, KeptRecord};
 use seedbed_kinds::follow_up::InstanceTurn;
+use seedbed_kinds::instance::service::AFTER;
 use seedbed_kinds::instance::{Instance, PowerState, power};
 use seedbed_kinds::project::{Project, default_profile_key};
 use seedbed_model::{Change, ClusterState, CollectMap as _, Config, Desired, Key, Object, OrderBy as _, Phase, Put};
-use seedbed_plan::{Action, Overlay, Plan, PlannedChange, effective};
+use seedbed_plan::{Action, FieldChange, Overlay, Plan, PlannedChange, effective};
 
 /// The key with the address at which a server listens.
 pub const HTTPS_ADDRESS: &str = "core.https_address";
@@ -55,6 +57,13 @@ pub struct WriteStep<'a> {
 impl WriteStep<'_> {
     pub fn has_call(&self, verbs: &[&str]) -> bool {
         self.calls.iter().any(|call| verbs.contains(&call.verb))
+    }
+
+    /// Whether the [guard](super::protection) of its object is in its way, or would hide a key that it writes.
+    pub fn needs_unguarded(&self) -> bool {
+        let is_key = |field: &FieldChange| field.path.config_key() == Some(DELETE_PROTECTION);
+        self.has_call(&["delete", "set aside", "move", "rename", REBUILD, RESTORE])
+            || self.planned.fields.iter().any(is_key)
     }
 
     /// Whether it changes the files of an existing instance. Such steps take turns, like restarts.
@@ -148,11 +157,16 @@ pub(super) fn by_stage<'a>(plan: &'a Plan, state: &ClusterState, info: &Info) ->
             before.iter_mut().for_each(|before| drop(before.spec.0.remove(STATE)));
         }
         parts.extend(match (&change, stored, before) {
+            (Some(Change::Put(put)), None, _) if planned.kept_data().is_some() => {
+                returning_parts(subject, (planned, put), state, info)
+            }
             (Some(Change::Put(put)), _, before) => put_parts(subject, (planned, put), (stored, before), info),
             (Some(Change::Delete { .. }), _, Some(before)) if goes_with_project(&planned.key, plan) => {
                 vec![(WriteStage::Deletions, subject.put(Some(&before), &without_devices(&before)))]
             }
-            (Some(Change::Delete { .. }), _, Some(before)) => vec![(WriteStage::Deletions, subject.delete(&before))],
+            (Some(Change::Delete { .. }), _, Some(before)) => {
+                vec![(WriteStage::Deletions, subject.delete(&before, planned.retention().is_some()))]
+            }
             (None, Some(stored), _) if planned.action == Action::Retry => match power::is_up(stored) {
                 true => vec![(WriteStage::Turn(0), vec![subject.action("restart")])],
                 false => vec![(WriteStage::Instances, vec![subject.action("start")])],
@@ -187,7 +201,15 @@ pub(super) fn by_stage<'a>(plan: &'a Plan, state: &ClusterState, info: &Info) ->
             });
         }
     }
-    steps.order_by(|step| step.stage);
+    // A plan has an instance that returns as it was at its end, but others may start after it.
+    let returns_first = |step: &WriteStep<'_>| {
+        let has_order = matches!(&step.change, Some(Change::Put(put)) if put.spec.0.contains_key(AFTER));
+        step.stage == WriteStage::Instances
+            && step.planned.action == Action::Create
+            && step.has_call(&[RESTORE])
+            && !has_order
+    };
+    steps.order_by(|step| (step.stage, !returns_first(step)));
     steps
 }
 
@@ -343,6 +365,28 @@ fn put_parts(
     [(WriteStage::Early, calls)].into_iter().chain(late).chain(last).collect()
 }
 
+/// The parts for an object that gets its kept data back. A rollback over a rebuild too then gives an instance its earlier root.
+fn returning_parts(
+    subject: CallSubject<'_>,
+    (planned, put): (&PlannedChange, &Put),
+    state: &ClusterState,
+    info: &Info,
+) -> StepParts {
+    let record = KeptRecord::all(state).find(|record| Some(record.id()) == planned.kept_data());
+    let Some((id, kept)) = record.and_then(|record| Some((record.id(), record.objects(state).pop()?))) else {
+        return Vec::new();
+    };
+    let mut after = wanted(planned, put, info);
+    let stage = if effective::is_instance(&put.key) { WriteStage::Instances } else { WriteStage::Early };
+    let Some(root) = InstanceTurn::of(&put.spec).and_then(|turn| turn.kept) else {
+        return vec![(stage, subject.restore(id, &content(&kept, info), &after))];
+    };
+    let start = subject.power(PowerState::Stopped.word(), after.spec.text(STATE));
+    after.spec.0.remove(STATE);
+    let restore = subject.restore(id, &content(&kept, info), &after);
+    vec![(stage, [restore, vec![subject.rebuild("", Some(&root))], start].concat())]
+}
+
 /// Stops an instance, and removes the disks of volumes that it is not to keep as they are. The member that it moves to would
 /// refuse a volume that it lacks.
 fn detach_dropped_volumes(subject: CallSubject<'_>, stored: &mut ObjectContent, after: &ObjectContent) -> Vec<ApiCall> {
@@ -371,9 +415,12 @@ fn turn_part(
     let now = Some(after.spec.text(STATE)).filter(|it| !it.is_empty()).unwrap_or(stored.spec.text(STATE));
     let stopped = PowerState::Stopped.word();
     let calls = match &turn.rebuild {
-        Some(image) => {
-            [subject.power(now, stopped), vec![subject.rebuild(image)], subject.power(stopped, now)].concat()
-        }
+        Some(image) => [
+            subject.power(now, stopped),
+            vec![subject.rebuild(image, turn.kept.as_deref())],
+            subject.power(stopped, now),
+        ]
+        .concat(),
         None if power::is_up(stored) && now == PowerState::Running.word() => vec![subject.action("restart")],
         None => Vec::new(),
     };

@@ -2,6 +2,7 @@
 
 mod changes;
 mod inspection;
+mod kept;
 mod lease;
 mod records;
 mod requests;
@@ -12,11 +13,11 @@ use std::time::Duration;
 use futures_util::TryFutureExt as _;
 use futures_util::future::BoxFuture;
 
-use super::{Capability, SecretsInPlan, Target, TargetCapabilities, TargetCore, TargetFuture};
-use seedbed_api::{ApplyReply, ApplyRequest, ObjectsReply, PlanRequest};
+use super::{Capability, OpenTrials, SecretsInPlan, Target, TargetCapabilities, TargetCore, TargetFuture, UndoneTrial};
+use seedbed_api::{ApplyReply, ApplyRequest, ClusterTime, ObjectsReply, PlanRequest, paths};
 use seedbed_client::{Client, Waited};
 use seedbed_manifest::Dialect;
-use seedbed_model::{Key, Revision};
+use seedbed_model::{Key, Revision, Timestamp};
 use seedbed_plan::Plan;
 
 const CAPABILITIES: &[Capability] = &[
@@ -24,7 +25,8 @@ const CAPABILITIES: &[Capability] = &[
     Capability::CountsEveryChange,
     Capability::KnowsSilentMembers,
     Capability::ExaminesMembers,
-    Capability::KeepsDeletedData,
+    Capability::ReplicatesInstances,
+    Capability::ExportsKeptData,
     Capability::EnforcesProtection,
     Capability::ConfirmsApplies,
     Capability::SavesPlans,
@@ -49,6 +51,15 @@ impl Target for Client {
 
     fn plan_binding(&self) -> Option<&str> {
         None
+    }
+
+    fn time(&self) -> TargetFuture<'_, Timestamp> {
+        Box::pin(async move { Ok(self.get::<ClusterTime>(paths::CLOCK).await?.now) })
+    }
+
+    /// Its leader and its members do all that.
+    fn resume(&self, _: OpenTrials) -> TargetFuture<'_, Option<UndoneTrial>> {
+        Box::pin(async { Ok(None) })
     }
 
     /// The entry of an apply has all its records, so none is ever behind.

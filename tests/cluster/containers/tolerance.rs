@@ -62,10 +62,6 @@ fn what_lxd_refuses_is_refused() {
         refused(lab, "config set c1 volatile.uuid=other --project shop", "is forbidden");
         refused(lab, "init busybox c2 -s data -c volatile.idmap.next=[] --project shop", "is forbidden");
         run(lab, "config set c1 user.a=1 volatile.eth0.hwaddr=00:16:3e:00:00:01 --project shop");
-
-        run(lab, "config set core.https_address 10.93.0.1:8443");
-        run(lab, "cluster enable first");
-        refused(lab, "cluster group remove first default", "at least one group");
     });
 }
 

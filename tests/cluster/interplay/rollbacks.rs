@@ -126,6 +126,11 @@ fn the_rollback_of_a_rename_deletes_the_users_that_the_same_apply_has_created() 
         let shown = lab.sh(1, &back, &["instance/a cannot be deleted: it may contain data"]);
         assert!(!shown.contains("one apply at a time"), "{shown}");
         lab.sh(0, &format!("seedbed delete --force a; {back}"), &["renamed from network/new"]);
+
+        // It stays, and refuses nothing, if it uses nothing that is renamed.
+        apply(lab, "profiles: [{name: own}]\ninstances: [{name: b, profiles: [default, own]}]", &[]);
+        lab.sh(0, "seedbed rollback", &["instance/b cannot be deleted: it may contain data"]);
+        assert!(exists("/1.0/instances/b") && exists("/1.0/profiles/own"));
     });
 }
 
@@ -159,7 +164,7 @@ fn a_rollback_says_that_a_deleted_volume_returns_without_its_data() {
         let (command, kept) = ("apply --source site --prune", "profiles: [{name: kept}]");
         submit(lab, (0, command), &format!("{kept}\nstorage_volumes: [{{name: a, pool: data, delete: allow}}]"), &[]);
         let back = format!("seedbed apply --revision {}", super::revision(lab));
-        submit(lab, (0, &format!("{command} --confirm 1h")), kept, &["except for a day after --rollback or --confirm"]);
+        submit(lab, (0, &format!("{command} --confirm 1h")), kept, &["they are kept for 7d"]);
         lab.until("! seedbed storage volume show data a");
         lab.until("seedbed kept list | grep Kept");
         lab.sh(0, "seedbed kept delete --yes $(seedbed kept list -f csv | cut -d, -f1)", &[]);
@@ -169,7 +174,8 @@ fn a_rollback_says_that_a_deleted_volume_returns_without_its_data() {
         lab.sh(0, "seedbed confirm --dismiss", &[]);
         lab.until("seedbed status");
         submit(lab, (0, command), kept, &[]);
-        lab.sh(0, &back, &["created again without it"]);
+        lab.sh(5, &back, &["finds no kept data", "--yes"]);
+        lab.sh(0, &format!("{back} --yes"), &["created again without it"]);
     });
 }
 

@@ -217,7 +217,7 @@ fn a_rollback_says_that_the_saved_files_were_deleted_with_their_instance() {
         for files in ["/a: {content: a}", ""] {
             apply(lab, &site(files), &[]);
         }
-        lab.sh(0, &format!("seedbed delete web --force; {back}"), &["replaced on volumes is not restored"]);
+        lab.sh(0, &format!("seedbed delete web --force; {back} --yes"), &["replaced on volumes is not restored"]);
     });
 }
 

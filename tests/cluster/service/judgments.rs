@@ -171,7 +171,9 @@ instances: [{{name: db, image: box, profiles: [own], delete: allow}}]"
         lab.sh(0, "seedbed source add site --path site.yaml --prune --rollback; seedbed source sync site", &[]);
         lab.write("next", stays);
         lab.sh(0, "mv next site.yaml; seedbed source sync site", &[]);
-        lab.until("! seedbed storage show own && ! seedbed profile show own");
+        lab.until("seedbed source sync site; seedbed source show site | grep 'it has the kept data'");
+        lab.until("seedbed kept delete --yes $(seedbed kept list -f csv | cut -d, -f1)");
+        lab.until("seedbed source sync site; ! seedbed storage show own && ! seedbed profile show own");
     });
 }
 

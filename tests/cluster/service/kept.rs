@@ -42,7 +42,7 @@ fn until_kept(lab: &Lab, count: usize) {
 }
 
 #[test]
-fn the_data_of_a_passed_trial_stays_for_a_day_and_returns_by_a_revert() {
+fn the_data_of_a_passed_trial_stays_for_a_week_and_returns_by_a_revert() {
     with_image(|lab| {
         follow(lab);
         push(lab, 204, false);
@@ -50,7 +50,7 @@ fn the_data_of_a_passed_trial_stays_for_a_day_and_returns_by_a_revert() {
         lab.sh(1, "seedbed info db", &["not found"]);
         let until = lab.sh(0, "date +%s -d $(seedbed kept list -f csv | grep ,instance/db, | cut -d, -f9)", &[]);
         let seconds_left = until.trim().parse::<i64>().expect("a time") - jiff::Timestamp::now().as_second();
-        assert!((23 * 3600..=24 * 3600).contains(&seconds_left), "{seconds_left}");
+        assert!((167 * 3600..=168 * 3600).contains(&seconds_left), "{seconds_left}");
         push(lab, 200, true);
         assert_is_back(lab);
     });
@@ -71,12 +71,8 @@ fn the_data_of_a_confirmed_apply_stays_and_goes_with_its_pool() {
 
         lab.until("seedbed storage delete one");
         until_kept(lab, 1);
-        submit(
-            lab,
-            (0, command),
-            "profiles: [{name: last}]",
-            &["deletes the kept files of storage-volume/two/custom/b"],
-        );
+        submit(lab, (0, command), "profiles: [{name: last}]", &["it has the kept data b-"]);
+        lab.sh(0, "seedbed storage delete two", &[]);
         until_kept(lab, 0);
         lab.sh(1, "seedbed storage show two", &["not found"]);
     });
@@ -180,7 +176,7 @@ fn a_rebuild_is_undone_without_its_image() {
         lab.sh(1, "lxc config template list db | grep witness", &[]);
         lab.sh(0, "seedbed image delete box; seedbed confirm --revert", &[]);
         lab.until("lxc config template list db | grep witness");
-        until_kept(lab, 0);
+        until_kept(lab, 1);
         submit(lab, (0, "plan"), &site("box"), &[]);
     });
 }
@@ -224,7 +220,7 @@ fn an_older_database_keeps_a_rebuilt_root_and_data_that_has_returned() {
         follow(lab);
         push(lab, 201, false);
         until_kept(lab, 2);
-        lab.sh(0, "seedbed backup database old.tar; seedbed config unset storage.keep_deleted", &[]);
+        lab.sh(0, "seedbed backup database old.tar; seedbed config set storage.keep_deleted=0", &[]);
         push(lab, 200, true);
         apply(lab, &site("crate"), &[]);
         until_kept(lab, 0);

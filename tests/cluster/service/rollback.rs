@@ -26,12 +26,7 @@ fn an_apply_that_fails_its_first_wave_is_rolled_back() {
         submit(lab, (0, "apply --rollback"), &site(204), &[]);
         let new_file = site(204).replace("files: {", "files: {/own: {content: a}, ");
         submit(lab, (2, "plan --rollback"), &new_file, &["may not restore what it has at /own now"]);
-        submit(
-            lab,
-            (2, "plan --rollback"),
-            &site(204).replace("box", "crate"),
-            &["they are not kept, except for a day after --rollback or --confirm"],
-        );
+        submit(lab, (2, "plan --rollback"), &site(204).replace("box", "crate"), &["they are kept for 7d"]);
     });
 }
 

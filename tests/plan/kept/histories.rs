@@ -250,7 +250,7 @@ fn kept_after(site: &mut Site, time: Duration) -> usize {
 
 #[test]
 fn the_time_of_held_data_begins_with_the_verdict() {
-    for (server, hours) in [("user.note: none", 24), ("storage.keep_deleted: 2h", 2)] {
+    for (server, hours) in [("user.note: none", 7 * 24), ("storage.keep_deleted: 2h", 2)] {
         let mut site = after_a_long_trial(server);
         assert_eq!(kept_after(&mut site, (hours - 1) * HOUR), 1, "{server}");
         assert_eq!(kept_after(&mut site, HOUR), 0, "{server}");
@@ -286,12 +286,12 @@ fn a_root_is_kept_although_its_rebuild_has_its_turn_after_the_verdict() {
         site.commit((Vec::new(), verdict), &AcceptedLosses::Nothing).expect("a verdict");
         site.settle();
         assert_eq!(site.world.object("instance/a").spec.text("image"), site.images[1]);
-        assert_eq!(kept_after(&mut site, 23 * HOUR), kept, "{server}");
+        assert_eq!(kept_after(&mut site, 167 * HOUR), kept, "{server}");
         assert!(KeptRecord::all(site.world.state()).all(|record| record.kept.is_kept_by_default()));
         assert_eq!(kept_after(&mut site, HOUR), 0, "{server}");
 
         site.apply(&first);
-        assert_eq!(kept_after(&mut site, Duration::ZERO), 0, "an apply without a trial keeps nothing");
+        assert_eq!(kept_after(&mut site, Duration::ZERO), kept, "an apply without a trial keeps it too");
     }
 }
 

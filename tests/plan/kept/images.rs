@@ -104,7 +104,8 @@ fn no_manifest_gets_a_root_back_before_its_member_has_reported_the_image() {
 #[test]
 fn a_root_that_two_open_rebuilds_replace_is_kept_with_the_image_before_both() {
     let (mut site, witness) = rebuilding(Progress::Requested);
-    let first = declared(&site, 0);
+    // Without `rebuild_on`, the first image would get its root back.
+    let first = declared(&site, 0).replace("rebuild: allow", "rebuild: allow, rebuild_on: [user.seed]");
     commit(&mut site, &first);
     request_rebuild(&mut site);
     site.settle();

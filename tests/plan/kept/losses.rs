@@ -100,7 +100,7 @@ fn data_is_kept_as_planned_although_the_key_is_unset_before_the_plan_is_applied(
 }
 
 #[test]
-fn the_earlier_image_restores_the_root_only_while_the_rebuild_can_be_rolled_back() {
+fn the_earlier_image_restores_the_root_during_and_after_an_open_apply() {
     for is_open in [true, false] {
         let mut site = Site::new(0, "storage.keep_deleted: 1h");
         site.apply(&with_image(&site, 0));
@@ -109,7 +109,7 @@ fn the_earlier_image_restores_the_root_only_while_the_rebuild_can_be_rolled_back
             site.world.put(&PendingConfirmation::key(), PlacementPolicy::Record, json!({"apply": "open"}));
         }
         [1, 0].into_iter().for_each(|index| site.apply(&with_image(&site, index)));
-        assert_eq!(site.witnesses()[&root] == witness, is_open);
+        assert_eq!(site.witnesses()[&root], witness, "{is_open}");
     }
 }
 

@@ -6,7 +6,7 @@ use seedbed_kinds::records::trial::Trial;
 use seedbed_model::{
     Command, Condition, Config, Key, Placement, PlacementPhase, PlacementPolicy, PlacementReport, Report, Timestamp,
 };
-use seedbed_plan::{ApplyVerdict, OpenApply};
+use seedbed_plan::{ApplyVerdict, OpenApply, TrialClock};
 use seedbed_plan::{Mode, add_witnesses};
 use serde_json::json;
 
@@ -18,7 +18,7 @@ use std::time::Duration;
 fn verdict(world: &World) -> ApplyVerdict {
     let record = world.state().get(&Trial::key("site")).expect("a trial");
     let trial = OpenApply::of(record.clone()).expect("it is open");
-    trial.judge(false, (&BTreeSet::new(), world.state()), &|_| false)
+    trial.judge(TrialClock::default(), (&BTreeSet::new(), world.state()), &|_| false)
 }
 
 fn report_from_new_member(world: &mut World, inputs: &str) {

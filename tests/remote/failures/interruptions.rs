@@ -50,7 +50,7 @@ fn apply_until_second(server: &Server, more: &str) -> Process {
 fn what_an_interrupted_or_killed_apply_has_created_has_its_owner_and_its_secret_marks() {
     with(|server| {
         server.import_image("tiny");
-        let instances = || server.sh("lxc list --format csv --columns ns");
+        let instances = || server.live("lxc list --format csv --columns ns");
         let mut apply = apply_until_second(server, "");
         eventually("it reports its wait", || server.read("apply.log").contains("to start instance/cut2"));
         signal(&apply, Signal::TERM);
@@ -93,7 +93,7 @@ fn data_that_is_recreated_after_a_killed_apply_is_not_pruned() {
             for name in created adopted; do lxc storage volume delete data $name; lxc storage volume create data $name; done");
         set_lock(server, 0);
         server.apply(BASE, PRUNING);
-        let left = server.sh("lxc storage volume list data --format csv | cut -d, -f2 | sort");
+        let left = server.live("lxc storage volume list data --format csv | cut -d, -f2 | sort");
         assert_eq!(left, "adopted\ncreated\ncut1\n");
     });
 }
@@ -120,7 +120,7 @@ fn an_instance_that_a_killed_apply_has_stopped_runs_again_whatever_the_manifest_
             assert_has(&server.seedbed(4, "status"), &["an apply has stopped it", "was killed"]);
             set_lock(server, 0);
             server.apply(&next, "");
-            assert_eq!(server.sh("lxc list --format csv --columns ns"), format!("{name},RUNNING\n"));
+            assert_eq!(server.live("lxc list --format csv --columns ns"), format!("{name},RUNNING\n"));
             server.seedbed(0, "status");
         }
     });

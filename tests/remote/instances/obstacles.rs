@@ -19,7 +19,9 @@ fn a_plan_refuses_what_is_bound_to_fail_and_nothing_is_stopped() {
         };
         refused(&manifest.replace("name: safe, image: tiny", "name: new, image: tinny"), &["instance/new", "`tinny`"]);
         refused(&manifest.replace("image: tiny", "image: tinny"), &["instance/safe", "`tinny`"]);
-        refused(&manifest.replace("image: tiny", "image: newer"), &["has snapshots", "`nightly`"]);
+        let undeletable = manifest.replace("delete: allow", "delete: deny");
+        server.apply(&undeletable, "--source site");
+        refused(&undeletable.replace("image: tiny", "image: newer"), &["would give up its snapshots", "`nightly`"]);
         let other_pool =
             manifest.replace("dir}]", "dir}, {name: other, driver: dir}]").replace("pool: data", "pool: other");
         refused(&other_pool, &["SB080", "instance/safe", "cannot move to `other`"]);

@@ -60,6 +60,7 @@ fn remove_incidental(value: &mut Value) {
     map.retain(|name, _| {
         !["used_by", "locations"].contains(&name.as_str()) && !name.ends_with("_at") && !name.starts_with("volatile.")
     });
+    map.remove("user.seedbed.key");
     map.values_mut().for_each(remove_incidental);
 }
 

@@ -1,16 +1,14 @@
 //! The verbs of `seedbed backup` for the backups in targets.
 
-use std::io::Write as _;
 use std::path::{Path, PathBuf};
 
 use clap::{Args, Subcommand};
-use hyper::{Method, Request};
+use hyper::Method;
 use seedbed_api::backup_targets::{
     BackupRestorePost, BackupSelector, BackupVerifyPost, RestoreCancelPost, RetainedBackup, TargetBackup,
 };
 use seedbed_kinds::backups::BackupStatus;
 use serde_json::{Value, json};
-use tokio::io::{AsyncRead, AsyncReadExt as _};
 
 use super::selection::{BackupObject, OneBackup, with_selector};
 use crate::backup_format::{BackupFormat, read_export};
@@ -18,8 +16,8 @@ use crate::command::database::backup as database;
 use crate::instance::follow_operation;
 use crate::session::{Session, failure};
 use seedbed_api::paths;
-use seedbed_client::{BodyReader, body};
-use seedbed_model::{ByteSize, suggest, with_causes};
+use seedbed_commands::download::download;
+use seedbed_model::{ByteSize, suggest};
 use seedbed_status::backups::BackupOverview;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
@@ -306,26 +304,4 @@ async fn status(session: &Session) -> Result<Exit, Failure> {
 async fn pull(backup: &OneBackup, path: &str, file: Option<&Path>, session: &Session) -> Result<(), Failure> {
     let path = format!("{}&path={}", with_selector(paths::BACKUP_FILE, &backup.selector()?), paths::escape(path));
     download(&path, file, session).await
-}
-
-/// Writes the body of a response to a new file, or to standard output.
-pub async fn download(path: &str, file: Option<&Path>, session: &Session) -> Result<(), Failure> {
-    let request =
-        Request::get(path).body(body(bytes::Bytes::new())).map_err(|it| Failure::because("request the file", &it))?;
-    let mut bytes = BodyReader::new(session.client.download(request).await.map_err(failure)?.into_body());
-    let broken =
-        |cause: std::io::Error| Failure::new(Exit::Failed, format!("cannot copy the file: {}", with_causes(&cause)));
-    let Some(path) = file else { return print(bytes).await.map_err(broken) };
-    let opened = tokio::fs::OpenOptions::new().write(true).create_new(true).mode(0o600).open(path).await;
-    let mut file = opened.map_err(|cause| Failure::because(format!("create {}", path.display()), &cause))?;
-    let copied = tokio::io::copy(&mut bytes, &mut file).await.and(file.sync_all().await);
-    copied.inspect_err(|_| drop(std::fs::remove_file(path))).map_err(broken)
-}
-
-async fn print(mut bytes: impl AsyncRead + Unpin) -> std::io::Result<()> {
-    let (mut chunk, mut stdout) = (vec![0; 64 << 10], std::io::stdout());
-    while let count @ 1.. = bytes.read(&mut chunk).await? {
-        stdout.write_all(&chunk[..count])?;
-    }
-    stdout.flush()
 }

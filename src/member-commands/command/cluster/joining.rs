@@ -8,7 +8,6 @@ use serde_json::json;
 
 use super::join::{self, JoinArgs};
 use super::{clustered, metadata, token};
-use crate::command::database::consent;
 use crate::duration;
 use crate::session::{Session, failure};
 use seedbed_api::joining::JoinTokenPost;
@@ -113,7 +112,7 @@ async fn replace(member: &str, yes: bool, session: &Session) -> Result<Exit, Fai
         session.screen.say(&format!("With {member}, {} are lost.", kept.description()));
     }
     session.screen.say(&format!("{member} must be switched off: its containers keep running without their daemon."));
-    consent::ask(yes, session)?;
+    seedbed_commands::consent::ask(yes, session)?;
     invite(&JoinTokenPost { server_name: member.into(), replace: true, ..JoinTokenPost::default() }, session).await?;
     session.screen.say(&format!(
         "The old {member} is removed, and the cluster has a new certificate: clients need the new cluster.crt. To \

@@ -7,10 +7,11 @@ use clap::Subcommand;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use crate::command::database::consent::{ask, execute, local_dir, refused, show_under};
+use crate::command::database::consent::{execute, local_dir, refused, show_under};
 use crate::editor::edited;
 use crate::session::{Session, failure};
 use seedbed_api::{MemberAddressPut, paths};
+use seedbed_commands::consent::ask;
 use seedbed_model::{MemberName, decode};
 use seedbed_recovery::{DatabaseListing, StoppedMember, list_database};
 use seedbed_terminal::exit::Exit;

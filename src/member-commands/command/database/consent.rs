@@ -1,6 +1,5 @@
 //! What the commands of a recovery share: each says what may be lost, and asks before it acts.
 
-use std::io::IsTerminal as _;
 use std::path::Path;
 
 use serde_json::json;
@@ -8,8 +7,8 @@ use serde_json::json;
 use crate::session::{Session, failure};
 use seedbed_api::{ApiError, RecoveryReport};
 use seedbed_client::ClientError;
+use seedbed_commands::consent::ask;
 use seedbed_recovery::{PreparedRecovery, StoppedMember};
-use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 
 /// The state directory, for a command that works on its files.
@@ -52,24 +51,6 @@ pub fn show_under(headline: &str, report: &RecoveryReport, session: &Session) ->
         losses.join("\n  - "),
         effects.join("\n  - ")
     ))
-}
-
-/// Goes on with `--yes`, or when a person says so.
-///
-/// # Errors
-/// Otherwise.
-pub fn ask(yes: bool, session: &Session) -> Result<(), Failure> {
-    let mut answer = String::new();
-    if !yes && std::io::stdin().is_terminal() {
-        session.screen.print_talk("Do you want to continue? (yes/no): ");
-        std::io::stdin().read_line(&mut answer).map_err(|cause| Failure::because("read the answer", &cause))?;
-    }
-    if yes || answer.trim() == "yes" {
-        return Ok(());
-    }
-    Err(Failure::new(Exit::Refused, "this was not confirmed")
-        .untouched("Nothing was changed.")
-        .hint("to continue, add --yes"))
 }
 
 /// Shows a recovery of a stopped member, asks, and carries it out.

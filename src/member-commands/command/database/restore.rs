@@ -8,11 +8,12 @@ use clap::Args;
 use hyper::Request;
 use hyper::header::CONTENT_TYPE;
 
-use super::consent::{ask, execute, local_dir, refused, show};
+use super::consent::{execute, local_dir, refused, show};
 use crate::backup_format::BackupFormat;
 use crate::session::{Session, failure};
 use seedbed_api::{RecoveryReport, RestoreOptions, paths};
 use seedbed_client::reader_body;
+use seedbed_commands::consent::ask;
 use seedbed_model::{MemberName, suggest};
 use seedbed_recovery::StoppedMember;
 use seedbed_terminal::exit::Exit;

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use crate::mapping::instance::STATE;
 use crate::snapshot::is_on_all_members;
-use crate::write::calls::{ApiCall, WriteRequest, edited};
+use crate::write::calls::{ApiCall, RESTORE, WriteRequest, edited};
 use crate::write::steps::WriteStep;
 use seedbed_kinds::instance::{Instance, PowerState, effective};
 use seedbed_kinds::profile::Profile;
@@ -46,6 +46,7 @@ fn apply(call: &ApiCall, step: &WriteStep<'_>, object: &mut Option<Object>) {
         (_, WriteRequest::Edit { before, after }, Some(stored)) => edit(stored, call, before, after),
         // The default profile of a new project is created by an edit.
         (_, WriteRequest::Edit { .. }, None) | ("move" | "pull" | "import", _, _) => *object = planned(step),
+        (RESTORE, _, None) => *object = planned(step),
         ("create", request, _) => {
             *object = planned(step);
             if let (WriteRequest::Post(Value::Object(body)), Some(created)) = (request, object) {

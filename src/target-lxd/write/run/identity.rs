@@ -8,7 +8,7 @@ use crate::mapping::VOLUME_MARK;
 use crate::paths;
 use crate::records::journal::{DataIdentity, WriteIntent};
 use crate::records::volume_marks::new_mark;
-use crate::write::calls::ApiCall;
+use crate::write::calls::{ApiCall, REBUILD, RESTORE};
 use crate::write::executor::execute;
 use crate::write::service::failed;
 use crate::write::steps::WriteStep;
@@ -31,7 +31,8 @@ impl ApplyRun<'_> {
 
     /// Makes a call of a step. One that creates or moves data can give it a new identity.
     pub(super) async fn call_and_identify(&mut self, call: &ApiCall, step: &WriteStep<'_>) -> Result<(), StepError> {
-        let (key, places_data) = (&step.planned.key, ["create", "move", "rename"].contains(&call.verb));
+        let (key, places_data) =
+            (&step.planned.key, ["create", "move", "rename", REBUILD, RESTORE].contains(&call.verb));
         if places_data && self.announced(step).is_some_and(|it| it.identity.is_some() && !it.awaits_identity()) {
             self.set_identity(step, Some(DataIdentity::default())).await?;
         }

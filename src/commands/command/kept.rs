@@ -1,19 +1,17 @@
-//! `seedbed kept`: the data that members have set aside after failovers, prunes, rebuilds and restores.
+//! `seedbed kept`: the data that was set aside by prunes, rebuilds, restores and failovers.
 
 use std::path::PathBuf;
 
 use clap::{Args, Subcommand};
-use hyper::Method;
-use serde_json::{Value, json};
+use serde_json::json;
 
-use super::backup::stored::download;
-use super::database::consent::ask;
-use super::failover::overview;
-use crate::instance::operate;
-use crate::session::Session;
+use crate::consent::ask;
+use crate::download::download;
+use crate::session::{Session, failure};
 use seedbed_api::paths;
 use seedbed_api::replication::{KeptRestorePost, KeptStatus};
 use seedbed_status::replicas;
+use seedbed_target::{Capability, RestoredData};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::screen::Table;
@@ -27,10 +25,10 @@ pub struct KeptArgs {
 
 #[derive(Subcommand, Debug)]
 enum KeptVerb {
-    /// List the data that members have kept aside
+    /// List the kept data
     #[command(visible_alias = "ls")]
     List,
-    /// Write the kept root, or a kept volume, as a tar archive
+    /// Write the kept root, or a kept volume, as a tar archive; not on LXD or Incus
     Export {
         /// The id, as `seedbed kept list` shows it
         id: String,
@@ -64,10 +62,10 @@ enum KeptVerb {
 /// # Errors
 /// An error of the daemon or of the file, or no confirmation.
 pub async fn run(args: &KeptArgs, session: &Session) -> Result<Exit, Failure> {
-    let path = |id: &str| format!("{}?id={}", paths::KEPT, paths::escape(id));
+    let target = session.target();
     match &args.verb {
         KeptVerb::List => {
-            let all = all(session).await?;
+            let all = target.kept_data().await.map_err(failure)?;
             let mut table =
                 Table::new(["ID", "INSTANCE", "MEMBER", "STATE", "NEWER THAN", "SIZE", "VOLUMES", "CAUSE", "UNTIL"]);
             for it in &all {
@@ -86,30 +84,28 @@ pub async fn run(args: &KeptArgs, session: &Session) -> Result<Exit, Failure> {
             session.screen.write_table(&table, &json!(all))?;
         }
         KeptVerb::Export { id, volume, file } => {
+            let alternative = "export the object seedbed-kept-ID with the client of that server";
+            session.require(Capability::ExportsKeptData, "kept export", alternative)?;
             let volume = paths::escape(volume.as_deref().unwrap_or_default());
-            download(&format!("{}&volume={volume}", path(id)), file.as_deref(), session).await?;
+            let path = format!("{}?id={}&volume={volume}", paths::KEPT, paths::escape(id));
+            download(&path, file.as_deref(), session).await?;
         }
         KeptVerb::Restore { id, name } => {
-            let post = KeptRestorePost { id: id.clone(), name: name.clone().unwrap_or_default() };
-            let done =
-                json!(operate(session, (Method::POST, paths::KEPT), &json!(post), "Restoring the kept data").await?);
-            let keys = done["metadata"]["restored"].as_array().into_iter().flatten().filter_map(Value::as_str);
-            session.screen.say(&format!("Kept data {id} restored into {}", keys.collect::<Vec<_>>().join(", ")));
+            let request = KeptRestorePost { id: id.clone(), name: name.clone().unwrap_or_default() };
+            let RestoredData { keys, warnings } = target.restore_kept(&request).await.map_err(failure)?;
+            warnings.iter().for_each(|warning| session.screen.say(&format!("warning: {warning}")));
+            session.screen.say(&format!("Kept data {id} restored into {}", keys.join(", ")));
         }
         KeptVerb::Delete { id, yes } => {
-            if let Some(it) = all(session).await?.into_iter().find(|it| it.id == *id) {
+            if let Some(it) = target.kept_data().await.map_err(failure)?.into_iter().find(|it| it.id == *id) {
                 session.screen.say(&loss(&it));
                 ask(*yes, session)?;
             }
-            operate(session, (Method::DELETE, &path(id)), &Value::Null, "Deleting the kept data").await?;
+            target.delete_kept(id).await.map_err(failure)?;
             session.screen.say(&format!("Kept data {id} deleted"));
         }
     }
     Ok(Exit::Done)
-}
-
-async fn all(session: &Session) -> Result<Vec<KeptStatus>, Failure> {
-    overview(session).await.map(|it| [it.kept, it.retired].concat())
 }
 
 /// What the deletion of kept data gives up.
