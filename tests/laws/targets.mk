@@ -2,7 +2,7 @@
 
 LAWS_QUICK := $(addprefix laws-quick-,members lxd incus)
 .PHONY: laws laws-members laws-remote laws-quick $(LAWS_QUICK)
-laws: laws-members laws-remote laws-commits
+laws: laws-members laws-remote laws-commits laws-rollbacks
 laws-quick: $(LAWS_QUICK)
 laws-members laws-remote $(LAWS_QUICK): test-program
 laws laws-members laws-remote: PACKAGES += age
@@ -31,6 +31,14 @@ laws-commits: test-program lxd incus incus7 incus-newest
 	$(COMMITS) $(COMMIT_SERVERS) --seed $(SEED) --seeds 22
 	$(COMMITS) $(COMMIT_SERVERS) --seed $$(($(SEED) + 100)) --seeds 8 --members 3 --commits 8
 
+# The way back with new seeds: 170 histories on single machines and 30 on clusters, and the trials on each product.
+.PHONY: laws-rollbacks
+ROLLBACKS = $(COMMITS) $(addprefix --server ,members lxd incus incus7)
+laws-rollbacks: test-program lxd incus incus7
+	$(ROLLBACKS) --law rollbacks --seed $(SEED) --seeds 170 --commits 2
+	$(ROLLBACKS) --law rollbacks --seed $$(($(SEED) + 200)) --seeds 30 --commits 2 --members 3
+	$(ROLLBACKS) --law trials --seed $(SEED) --seeds 4
+
 # Fixed seeds. Without root only the unit tests run, unless SEEDBED_REQUIRE_ROOT is set.
 LAWS_NEED_ROOT = [ "$$(id -u)" = 0 ] || [ -n "$$SEEDBED_REQUIRE_ROOT" ] || { echo "The laws were not checked: they need root."; exit; }
 laws-quick-members:
@@ -45,4 +53,5 @@ laws-quick-lxd: lxd
 	@$(LAWS_NEED_ROOT); $(LAWS) --shrink 0 --host lxd --releases 0 --seed 14
 
 laws-quick-incus: incus
-	@$(LAWS_NEED_ROOT); $(LAWS) --shrink 0 --host incus --seed 8 && $(COMMITS) --server incus --seed 1 --commits 8
+	@$(LAWS_NEED_ROOT); $(LAWS) --shrink 0 --host incus --seed 8 && $(COMMITS) --server incus --seed 1 --commits 8 && \
+	    $(COMMITS) --law rollbacks --server incus --seed 1 --commits 4

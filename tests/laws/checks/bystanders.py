@@ -11,6 +11,8 @@ def settings(body):
     """The fields that manifests and the API write alike, by path."""
     found = {f"config.{name}": value for name, value in body.get("config", {}).items()}
     found.pop("config.user.seedbed.id", None)  # The mark of a volume on LXD 5.0.2, in the place of `volatile.uuid`.
+    if found.pop("config.user.seedbed.protected", None):  # It marks the key that stands for `protect`.
+        found.pop("config.security.protection.delete", None)
     for device, keys in body.get("devices", {}).items():
         found |= {f"devices.{device}.{name}": value for name, value in keys.items()}
     return found | {name: body[name] for name in ("description", "profiles") if body.get(name)}

@@ -12,7 +12,8 @@ from pathlib import Path
 
 from lab.servers import HERE
 
-SERVERS = ["lxd", "incus", "incus7", "incus-newest"]
+SERVERS = ["lxd", "incus", "incus7", "incus-newest", "members"]
+SESSIONS = {"commits": "session", "rollbacks": "rollbacks", "trials": "trials"}
 
 
 def parse_options() -> argparse.Namespace:
@@ -20,6 +21,7 @@ def parse_options() -> argparse.Namespace:
     add = parser.add_argument
     add("--program", type=Path, default="target/debug/seedbed", metavar="FILE", help="default: %(default)s")
     add("--server", choices=SERVERS, action="append", required=True, help="one or several, which take turns")
+    add("--law", choices=SESSIONS, default="commits", help="only `commits` needs LXD or Incus; default: %(default)s")
     add("--members", type=int, choices=[1, 3], default=1)
     add("--seed", type=int, default=int(time.time()), metavar="N", help="the first seed; default: the time")
     add("--seeds", type=int, default=1, metavar="COUNT", help="each gets a new server")
@@ -44,13 +46,15 @@ def play(seed: int, options: argparse.Namespace) -> Counter[str]:
     server, began = options.server[seed % len(options.server)], time.monotonic()
     program = str(options.program.resolve())
     settings = {"PROGRAM": program, "OFFLINE_PROGRAM": program, "DRIVER": "dir", "HOST": "lxd"}
-    if server != "lxd":
+    if server == "members":
+        settings["HOST"] = "linux"
+    elif server != "lxd":
         settings |= {"HOST": "incus", "LAB_INCUS": server}
     session = [
         sys.executable,
         "-P",
         "-m",
-        "laws.commits.session",
+        f"laws.commits.{SESSIONS[options.law]}",
         str(seed),
         str(options.members),
         str(options.commits),
@@ -62,7 +66,7 @@ def play(seed: int, options: argparse.Namespace) -> Counter[str]:
         "counts": {},
         "log": [],
     }
-    log = options.out / f"commits-{server}-{options.members}-{seed}.log"
+    log = options.out / f"{options.law}-{server}-{options.members}-{seed}.log"
     log.write_text("\n".join(result["log"]) + "\n")
     verdict = f"FAILED, see {log}\n  {result['violation']}" if result["violation"] else "ok"
     print(f"seed {seed} on {server}, {time.monotonic() - began:.0f} s: {verdict}", flush=True)

@@ -28,7 +28,7 @@ class LabServer:
         self.log: list[str] = []
         self.product = os.environ["HOST"]
         self.shell("cluster " + " ".join(f"node{number + 1}" for number in range(members)))
-        if members > 1:
+        if members > 1 and self.product != "linux":
             self.shell("lxc config set cluster.offline_threshold=11")
             # The last heartbeats are those of the earlier, longer interval.
             changed = time.monotonic()

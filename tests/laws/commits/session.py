@@ -168,9 +168,10 @@ class Session:
                 )
 
 
-def main() -> None:
+def report(kind: type) -> None:
+    """Plays the session of a law."""
     seed, members, commits = map(int, sys.argv[1:])
-    session, violation = Session(seed, members), None
+    session, violation = kind(seed, members), None
     try:
         session.play(commits)
     except (BrokenLaw, RuntimeError, TimeoutError, subprocess.TimeoutExpired) as error:
@@ -179,4 +180,4 @@ def main() -> None:
 
 
 if __name__ == "__main__":
-    main()
+    report(Session)

@@ -60,7 +60,7 @@ class DetourDraw(random.Random):
     def __init__(self, seed, draw):
         super().__init__(f"detours {seed}")
         self.retention = self.choice([None, None, None, "2s", *[LONG_RETENTION] * 4])
-        self.keeps_data = self.retention == LONG_RETENTION
+        self.keeps_data = self.retention in (None, LONG_RETENTION)
         self.extras = random.Random(f"restores and rules {seed}")
         self.site, self.members, self.name = Site(), draw.members, draw.name
 

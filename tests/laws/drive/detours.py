@@ -73,13 +73,11 @@ def detour(world, opening, ending, edits, sentinel, by_hand):
     if not it.stays and ending != "restore kept":
         exempt = it.undeclared, it.undeletable, it.stale_names
         world.eventually(lambda: undo.declarations_return(it.before, world.look(), *exempt))
-    if ending in RESTORES and (world.keeps_data or world.has_default_retention):
+    if ending in RESTORES and world.keeps_data:
         world.eventually(lambda: undo.nothing_is_destroyed(it.before, world.look()))
     declare(world, it)
     if ending in RESTORES and not world.keeps_data:
         give_up_pinned_data(world)
-    if world.has_default_retention:
-        give_up_held_data(world, it)
     world.latest = it.before
     if it.stays:
         accept(world, it.owner, it.target, it.plan)
@@ -148,18 +146,6 @@ def declare(world, it):
     resume_all(world)
     if it.owner == "hand":
         world.report(dead_end.is_refused("the site after a detour", ways.send(world, "hand")))
-
-
-def give_up_held_data(world: World, ended: Detour) -> None:
-    """What a passed or confirmed apply has held must still be kept. It is then deleted, since no history takes a day."""
-    if ended.ending in ("pass", "confirm"):
-        promise = Promise()
-        promise.add(ended.plan)
-        world.eventually(lambda: undo.losses_are_kept(ended.before, world.look(), promise))
-    world.eventually(lambda: converged.kept_data_rests(world.look().kept))
-    for record in world.latest.kept:
-        if record.get("retired_at") and record.get("until"):
-            succeed(world, f"seedbed kept delete {record['id']} --yes")
 
 
 def give_up_pinned_data(world: World) -> None:

@@ -67,7 +67,7 @@ def power_on(world, stored):
 
 def rebuild_and_restore(world, identity):
     key = instance(world, identity)
-    if not key or not world.keeps_data or world.latest.is_protected(key):
+    if not key or not world.keeps_data or world.has_default_retention or world.latest.is_protected(key):
         return
     stored, owner = world.latest.stored[key], world.site.owner(identity)
     world.promise.returns = {key: world.latest.hosts.witnesses(key)}

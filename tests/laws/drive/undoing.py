@@ -55,7 +55,9 @@ def rollback(world, back):
     site, revision = earlier(world, back)
 
     def attempt():
-        return world.verdict(lambda: Plan.of(world.lab.do(f"seedbed apply --revision {revision} {world.wait} -f json")))
+        return world.verdict(
+            lambda: Plan.of(world.lab.do(f"seedbed apply --revision {revision} {world.wait} --yes -f json"))
+        )
 
     plan = obey(world, attempt(), site, attempt)
     before = world.latest

@@ -46,11 +46,11 @@ class World:
     @property
     def keeps_data(self):
         """Whether retired data stays for longer than a history takes."""
-        return (self.site.body("server") or {}).get("config", {}).get(KEEP_DELETED) == LONG_RETENTION
+        return (self.site.body("server") or {}).get("config", {}).get(KEEP_DELETED) in (LONG_RETENTION, None)
 
     @property
     def has_default_retention(self):
-        """Whether only the data that a trial or a confirmation has held stays, for a day."""
+        """Whether only the data that applies give up stays, and none that a person replaces."""
         return KEEP_DELETED not in (self.site.body("server") or {}).get("config", {})
 
     @property

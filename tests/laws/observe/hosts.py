@@ -10,6 +10,7 @@ from pathlib import Path
 from ..site import volume_key
 
 KEPT = re.compile(r"^kept\.([0-9a-f]+)\.?")
+KEPT_ON_SERVER = re.compile(r"seedbed-kept-.*-([0-9a-f]+)$")
 
 
 @dataclass
@@ -80,7 +81,7 @@ def without_project(name):
 
 
 def kept_tag(name):
-    return found[1] if (found := KEPT.match(name)) else None
+    return found[1] if (found := KEPT.match(name) or KEPT_ON_SERVER.search(name)) else None
 
 
 def store_key(member, pool, directory, name):

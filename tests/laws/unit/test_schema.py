@@ -18,6 +18,7 @@ EXEMPT = {
     "network_address_sets": IN_COMMITS,
     "storage_bucket_keys": IN_COMMITS,
     "*.ownership": "laws.commits draws it",
+    "instances.rebuild_on": "laws.commits draws it",
     "images.file": IN_COMMITS,
     "images.metadata_file": ONLY_LXD,
     "network_integrations": ONLY_LXD,
