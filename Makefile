@@ -214,7 +214,7 @@ ui: packages toolchain node
 
 # Seedbed against real servers. CI and the suite `lxd` have LXD and Incus alone; this adds OVN, clusters of both, and Incus 7. Needs root.
 REMOTE_TARGETS := $(addprefix test-remote-,standalone lxd-3 incus-2 incus7)
-.PHONY: test-remote $(REMOTE_TARGETS) bench-remote bench-incus lxd incus incus7 incus-newest
+.PHONY: test-remote $(REMOTE_TARGETS) bench-remote bench-incus bench-kept lxd incus incus7 incus-newest
 test-remote:
 	$(MAKE) --keep-going $(REMOTE_TARGETS) test-remote-oci
 
@@ -253,6 +253,11 @@ bench-remote: packages toolchain lxd
 bench-incus: packages toolchain incus
 	$(if $(GIVEN_PROGRAM),,cargo build --release --locked --package seedbed-lite)
 	tests/bench/incus.py $(or $(GIVEN_PROGRAM),target/release/seedbed-lite)
+
+# A prune, its revert and a rebuild on a real Incus, beside its own client. Needs root and a minute.
+bench-kept: packages toolchain incus
+	$(if $(GIVEN_PROGRAM),,cargo build --release --locked --package seedbed-lite)
+	tests/bench/kept.py $(or $(GIVEN_PROGRAM),target/release/seedbed-lite)
 
 lxd incus: packages
 	tests/remote/unpack $@
