@@ -1,7 +1,7 @@
 # Custom volumes. Each lives on one member, and an instance that attaches one is placed there.
 # yaml-language-server: $schema=../schemas/seedbed.schema.json
 config:
-  storage.keep_deleted: 7d   # pruned, rebuilt and overwritten data can be restored for a week
+  storage.keep_deleted: 7d   # what a restore overwrites is kept too, like pruned and rebuilt data
 
 storage_pools:
 - name: data

@@ -2,7 +2,7 @@
 # To change it one member after the other: seedbed apply examples/three-tier.yaml --canary
 # yaml-language-server: $schema=../schemas/seedbed.schema.json
 config:
-  storage.keep_deleted: 7d   # pruned, rebuilt and overwritten data can be restored for a week
+  storage.keep_deleted: 7d   # what a restore overwrites is kept too, like pruned and rebuilt data
 
 storage_pools:
 - name: data
