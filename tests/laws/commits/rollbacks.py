@@ -108,7 +108,8 @@ class Session:
         undone = self.lab.as_colleague("rollback", str(revision))
         # A cluster goes on with the apply of a killed client, which can outdate a plan.
         for _ in range(5 if self.server.product == "linux" else 0):
-            undone = self.lab.as_colleague("rollback", str(revision)) if undone.code == STALE else undone
+            if undone.code == STALE or "plan again" in undone.text:
+                undone = self.lab.as_colleague("rollback", str(revision))
         require(self.lab.has_converged(undone), "a client with an empty home cannot roll back", undone.text)
         self.lab.require_witnesses(witnesses)
         found = self.lab.powers()
