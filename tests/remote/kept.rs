@@ -87,6 +87,9 @@ fn a_pruned_instance_and_its_volume_return_whole_by_a_revert_a_rollback_and_a_re
         let id = id_of(server, "instance");
         server.seedbed(0, &format!("kept restore {id} --as kept-copy"));
         assert_eq!(server.sh("lxc file pull kept-copy/witness -"), "root\n");
+        for name in ["kept-copy", "seedbed-kept-x"] {
+            assert_has(&server.seedbed(5, &format!("kept restore {id} --as {name}")), &["taken or reserved"]);
+        }
         assert_has(&server.seedbed(0, &format!("kept restore {id}")), &["orders", "instance/kept-db"]);
         assert_whole();
     });
@@ -161,6 +164,26 @@ fn a_rebuild_keeps_the_earlier_root_and_follows_the_user_data() {
         assert_eq!(root(), "tiny\nmine\n");
         server.write("site.yaml", &seeded("true"));
         server.seedbed(0, "plan site.yaml");
+    });
+}
+
+#[test]
+fn a_root_that_cannot_start_is_replaced_without_a_start() {
+    with(|server| {
+        server.import_image("tiny");
+        server.sh("rm image/rootfs/sbin/init; tar -C image -cf hollow.tar metadata.yaml rootfs");
+        server.sh("lxc image import hollow.tar --alias hollow");
+        let site = |image: &str| stopped(&format!("image: {image}, state: running")).replace("app", "kept-app");
+        server.apply(&site("tiny"), "");
+        server.sh("lxc exec kept-app -- touch /witness");
+        server.write("bad.yaml", &site("hollow"));
+        assert_has(&server.seedbed(1, "apply bad.yaml --rollback"), &["the apply was rolled back"]);
+        server.sh("lxc exec kept-app -- test -e /witness");
+        for way_back in ["rollback", "apply site.yaml"] {
+            assert_has(&server.seedbed(1, "apply bad.yaml"), &["its earlier one is kept as kept-app-"]);
+            server.seedbed(0, way_back);
+            server.sh("lxc exec kept-app -- test -e /witness");
+        }
     });
 }
 

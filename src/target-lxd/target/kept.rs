@@ -226,6 +226,9 @@ async fn exchange(store: &mut KeptStore<'_>, (id, entry): (&str, &KeptEntry)) ->
 /// Makes a copy on the same member. That of an instance has nothing that could clash with the original.
 async fn copy(store: &KeptStore<'_>, (id, entry): (&str, &KeptEntry), name: &str) -> Result<RestoredData, TargetError> {
     let (kept_key, key) = (entry.kept_key(id), paths::renamed(&entry.key, name));
+    if id_of(&key).is_some() || store.server.objects.contains_key(&key) {
+        return Err(conflict(format!("cannot copy {id} to {key}: the name is taken or reserved; choose another one")));
+    }
     let source = paths::names(&kept_key).1;
     let member = store.server.kept.get(&kept_key).map(|answer| store.server.location(answer));
     let member = member.filter(|_| store.server.info.is_clustered && !store.server.is_of_no_member(&kept_key));

@@ -65,10 +65,11 @@ pub async fn store_final(
     inventory: &mut Inventory,
     snapshot: &ServerSnapshot,
 ) -> Result<String, TargetError> {
-    let mut refusals = KeptStore { link, server: snapshot, inventory, stored: &mut None }.destroy_expired().await;
+    let destroyed = KeptStore { link, server: snapshot, inventory, stored: &mut None }.destroy_expired().await;
+    destroyed.iter().for_each(|line| control.report(line));
     let text = inventory.text();
     link.store(&text).await?;
-    refusals.extend(protection::enforce(link, inventory, snapshot).await);
+    let refusals = protection::enforce(link, inventory, snapshot).await;
     refusals.iter().for_each(|refusal| control.report(&format!("warning: {refusal}")));
     Ok(text)
 }

@@ -124,21 +124,23 @@ impl KeptStore<'_> {
         Ok(())
     }
 
-    /// Destroys the data whose time is over, unless a trial may want it. Returns a line for each refusal.
+    /// Destroys the data whose time is over, unless a trial may want it. Returns a line about each.
     pub async fn destroy_expired(&mut self) -> Vec<String> {
         let is_due = |entry: &KeptEntry| self.inventory.trial.is_none() && entry.is_expired(self.server.at);
         let expired = self.inventory.kept.iter().filter(|(_, entry)| is_due(entry));
-        let mut refusals = Vec::new();
-        for id in expired.map(|(id, _)| id.clone()).collect::<Vec<_>>() {
-            if let Err(cause) = self.destroy(&id).await {
-                let command = suggest!("kept delete {}", id);
-                refusals.push(format!("cannot destroy the kept data {id}: {cause}; to try again: {command}"));
-                // Otherwise every later command would take the lock for it.
-                let entry = self.inventory.kept.get_mut(&id).filter(|_| cause.status().is_some());
-                entry.into_iter().for_each(|entry| entry.until = Some(self.server.at.after(RETRY_PAUSE)));
-            }
+        let mut lines = Vec::new();
+        for (id, key) in expired.map(|(id, entry)| (id.clone(), entry.key.clone())).collect::<Vec<_>>() {
+            let Err(cause) = self.destroy(&id).await else {
+                lines.push(format!("The time of the kept data {id} of {key} is over, and it is destroyed."));
+                continue;
+            };
+            let command = suggest!("kept delete {}", id);
+            lines.push(format!("warning: cannot destroy the kept data {id}: {cause}; to try again: {command}"));
+            // Otherwise every later command would take the lock for it.
+            let entry = self.inventory.kept.get_mut(&id).filter(|_| cause.status().is_some());
+            entry.into_iter().for_each(|entry| entry.until = Some(self.server.at.after(RETRY_PAUSE)));
         }
-        refusals
+        lines
     }
 
     /// Ends what was begun. A return is taken back, a prune is completed, and a root returns unless another has its place.

@@ -139,6 +139,7 @@ impl<'a> ApplyRun<'a> {
                     Err(StepError::Fatal(error)) => return Err(error),
                     Err(StepError::Refused(error)) => self.progress.failed.push((key.clone(), error)),
                 }
+                self.name_kept_root(key);
                 let is_unhealthy = step.planned.action != Action::Create && self.inventory.service(key).awaits_health;
                 let is_turn = matches!(step.stage, WriteStage::Turn(_)) || step.changes_files() || is_unhealthy;
                 self.failed.add(step, was_left_stopped || is_turn);

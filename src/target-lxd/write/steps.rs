@@ -339,9 +339,14 @@ fn put_parts(
                 .map(|it| subject.move_instance(it, &target))
                 .unwrap_or_default(),
         );
-        calls.extend(subject.put(before.as_ref(), &after));
-        let turn =
-            InstanceTurn::of(&put.spec).zip(stored).map(|(turn, stored)| turn_part(subject, &turn, stored, &after));
+        let turn = InstanceTurn::of(&put.spec).zip(stored);
+        let mut until_turn = after.clone();
+        // It may be down because its present root cannot start.
+        if turn.as_ref().is_some_and(|(turn, stored)| turn.rebuild.is_some() && !power::is_up(stored)) {
+            until_turn.spec.0.remove(STATE);
+        }
+        calls.extend(subject.put(before.as_ref(), &until_turn));
+        let turn = turn.map(|(turn, stored)| turn_part(subject, &turn, stored, &after));
         let is_left_to_us = put.applied.as_ref().is_none_or(|applied| applied.text(STATE).is_empty());
         let start = (is_left_to_us && stored.is_some_and(is_left_stopped))
             .then(|| (turn.as_ref().map_or(WriteStage::Instances, |(stage, _)| *stage), vec![subject.action("start")]));
@@ -415,12 +420,10 @@ fn turn_part(
     let now = Some(after.spec.text(STATE)).filter(|it| !it.is_empty()).unwrap_or(stored.spec.text(STATE));
     let stopped = PowerState::Stopped.word();
     let calls = match &turn.rebuild {
-        Some(image) => [
-            subject.power(now, stopped),
-            vec![subject.rebuild(image, turn.kept.as_deref())],
-            subject.power(stopped, now),
-        ]
-        .concat(),
+        Some(image) => {
+            let stop = subject.power(if power::is_up(stored) { now } else { stopped }, stopped);
+            [stop, vec![subject.rebuild(image, turn.kept.as_deref())], subject.power(stopped, now)].concat()
+        }
         None if power::is_up(stored) && now == PowerState::Running.word() => vec![subject.action("restart")],
         None => Vec::new(),
     };

@@ -1,12 +1,13 @@
 //! The calls of a step that set data aside, or give it back.
 
 use super::ApplyRun;
+use crate::records::kept::KeptEntry;
 use crate::write::calls::KeptCall;
 use crate::write::kept::{KeptStore, KeptTerms, NextRoot};
 use crate::write::steps::WriteStep;
 use seedbed_client::ClientError;
 use seedbed_kinds::data::{DEFAULT_RETENTION, KEEP_DELETED, LossCause};
-use seedbed_model::{Change, Key};
+use seedbed_model::{Change, Key, suggest};
 
 impl ApplyRun<'_> {
     pub(super) async fn call_kept(&mut self, call: &KeptCall, step: &WriteStep<'_>) -> Result<(), ClientError> {
@@ -30,6 +31,20 @@ impl ApplyRun<'_> {
             self.progress.remarks.push(format!("{key} is set aside in part; the next apply sees to that"));
         }
         outcome
+    }
+
+    /// Tells the way back for an instance that has failed after its rebuild.
+    pub(super) fn name_kept_root(&mut self, key: &Key) {
+        let revision = self.inventory.next_revision();
+        let is_own =
+            |entry: &KeptEntry| entry.key == *key && entry.revision == revision && entry.cause == LossCause::Rebuilt;
+        if let Some((id, _)) = self.inventory.kept.iter().find(|(_, entry)| is_own(entry)) {
+            let remark = format!(
+                "{key} has another root, and its earlier one is kept as {id}; to get it back: {}",
+                suggest!("rollback")
+            );
+            self.progress.remarks.push(remark);
+        }
     }
 
     fn kept_store(&mut self) -> KeptStore<'_> {
