@@ -35,6 +35,7 @@ class Session:
         self.server = LabServer(members)
         self.counts: Counter[str] = Counter()
         self.now = choices.first(self.rng, self.server.features)
+        self.keeps_data = True
 
     def write(self, chosen: Choices) -> None:
         self.server.write("site.yaml", render(chosen, self.prefix, self.server.features))
@@ -44,11 +45,27 @@ class Session:
         answer = self.server.seedbed("plan", *arguments, "--format", "json")
         return json.loads(answer.out)["changes"] if answer.code in (0, 2, 4) else None
 
+    @contextmanager
+    def nothing_kept(self) -> Iterator[None]:
+        """Kept data counts towards the limits of its project, which just fit. Its owner gives it up."""
+        for kept in json.loads(self.server.seedbed("kept", "list", "--format", "json").out):
+            deleted = self.server.seedbed("kept", "delete", kept["id"], "--yes")
+            require(deleted.code == 0, "kept data cannot be deleted", deleted.text)
+        self.server.shell("lxc config set user.seedbed.keep_deleted=0")
+        self.keeps_data = False
+        yield
+        self.keeps_data = True
+        self.server.shell("lxc config unset user.seedbed.keep_deleted")
+        self.counts["limits with kept data"] += 1
+
     def converge(self, chosen: Choices, is_in_maintenance: bool = False) -> bool:
         """Law 14 for one commit. Returns whether its plan was clean."""
         self.write(chosen)
         if self.changes("site.yaml", *OWNER) is None:
             refusal = self.server.seedbed("plan", "site.yaml", *OWNER).text
+            if "because of kept data" in refusal and self.keeps_data:
+                with self.nothing_kept():
+                    return self.converge(chosen, is_in_maintenance)
             is_expected = choices.may_be_refused(self.now, chosen) or is_in_maintenance
             require(is_expected and "split the commit" in refusal, "a valid commit is refused", refusal)
             self.counts["refused"] += 1
