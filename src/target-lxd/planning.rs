@@ -126,13 +126,14 @@ impl FurtherInput {
                 (revert_for_lxd(&objects, state, context, rng), Vec::new())
             };
             kept_data::exclude_ephemeral(&mut plan, state);
-            let occupied = kept_data::occupied(&plan, state, snapshot);
-            for key in occupied.iter().map(|stays| &stays.key) {
-                objects.drop(key);
-                project_of(key).into_iter().for_each(|project| objects.drop(&default_profile_key(project.as_str())));
+            let mut staying = kept_data::occupied(&plan, state, snapshot);
+            for project in staying.iter().filter_map(|stays| project_of(&stays.key)) {
+                objects.drop(&default_profile_key(project.as_str()));
             }
-            let is_final = occupied.is_empty();
-            let remaining = if is_final { unreached } else { occupied };
+            staying.extend(kept_data::too_strict(&plan, &writes(&plan), state, snapshot));
+            staying.iter().for_each(|stays| objects.drop(&stays.key));
+            let is_final = staying.is_empty();
+            let remaining = if is_final { unreached } else { staying };
             findings.extend(remaining.iter().map(past::not_rolled_back));
             left.extend(remaining);
             if is_final {

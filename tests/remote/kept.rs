@@ -214,6 +214,29 @@ fn a_plan_says_where_kept_data_is_in_the_way() {
 }
 
 #[test]
+fn a_rollback_leaves_the_limit_that_its_kept_data_needs() {
+    with(|server| {
+        server.import_image("tiny");
+        let site = |names: &[&str]| {
+            let config = format!("limits.instances: {}, features.images: false, features.profiles: false", names.len());
+            let instance = |name: &&str| {
+                format!("{{name: {name}, project: shop, image: tiny, delete: allow, devices: {{{ROOT}}}}}")
+            };
+            let instances = names.iter().map(instance).collect::<Vec<_>>().join(", ");
+            format!("{BASE}projects: [{{name: shop, config: {{{config}}}}}]\ninstances: [{instances}]")
+        };
+        server.apply(&site(&["first"]), OWNER);
+        server.apply(&site(&["first", "second"]), OWNER);
+        server.write("site.yaml", &site(&["first"]));
+        assert_has(&server.seedbed(1, &format!("plan site.yaml {OWNER}")), &["raise the limit for this apply"]);
+
+        assert_has(&server.seedbed(0, "rollback"), &["project/shop: its earlier settings leave no room"]);
+        assert_has(&server.seedbed(0, "kept list"), &["second"]);
+        assert_eq!(server.sh("lxc project get shop limits.instances").trim(), "2");
+    });
+}
+
+#[test]
 fn the_client_of_the_server_deletes_no_protected_instance_or_volume() {
     with(|server| {
         server.import_image("tiny");

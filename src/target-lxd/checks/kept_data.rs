@@ -55,12 +55,44 @@ pub fn obstacles(
     state: &ClusterState,
     (snapshot, inventory): (&ServerSnapshot, &Inventory),
 ) -> Vec<Finding> {
+    let dependent = set_aside(plan, state).filter_map(|object| dependent_volume(object, state));
+    let unreached = plan.changes.iter().filter_map(|change| out_of_reach(change, snapshot, inventory));
+    let of_projects = conflicts(plan, writes, state, snapshot).into_iter().map(|conflict| conflict.error);
+    dependent.chain(unreached).chain(of_projects).collect()
+}
+
+/// The projects whose change a server would refuse because of kept data. A rollback leaves them as they are.
+pub fn too_strict(
+    plan: &Plan,
+    writes: &BTreeMap<Key, Change>,
+    state: &ClusterState,
+    snapshot: &ServerSnapshot,
+) -> Vec<RemainingChange> {
+    let is_changed =
+        |key: &Key| plan.changes.iter().any(|change| change.key == *key && change.action == Action::Update);
+    let projects = conflicts(plan, writes, state, snapshot).into_iter().map(|conflict| conflict.project);
+    let why =
+        || format!("its earlier settings leave no room for its kept data; see: {}", suggest!("kept list").plain());
+    projects.filter(is_changed).map(|key| RemainingChange { key, why: why() }).collect()
+}
+
+/// A project whose settings after a plan do not admit its kept data.
+struct ProjectConflict {
+    project: Key,
+    error: Finding,
+}
+
+fn conflicts(
+    plan: &Plan,
+    writes: &BTreeMap<Key, Change>,
+    state: &ClusterState,
+    snapshot: &ServerSnapshot,
+) -> Vec<ProjectConflict> {
     let leaving: Vec<&Object> = set_aside(plan, state).collect();
-    let mut errors: Vec<Finding> = leaving.iter().filter_map(|object| dependent_volume(object, state)).collect();
+    let mut found = Vec::new();
     if plan.changes.is_empty() || leaving.is_empty() && snapshot.kept.is_empty() {
-        return errors;
+        return found;
     }
-    errors.extend(plan.changes.iter().filter_map(|change| out_of_reach(change, snapshot, inventory)));
     let mut after = Overlay::before_removals(state, writes.values()).into_state().into_owned();
     for change in &plan.changes {
         let gone = if change.action == Action::Delete { Some(change.key.clone()) } else { change.earlier_key() };
@@ -74,9 +106,10 @@ pub fn obstacles(
     for name in projects {
         let kept = staying.iter().chain(leaving.iter().copied()).filter(|kept| kept.key.project == *name).collect();
         let project = ProjectWithKept { name, kept, plan, state, after: &after };
-        errors.extend(project.changed_feature().or_else(|| project.broken_rule()));
+        let error = project.changed_feature().or_else(|| project.broken_rule());
+        found.extend(error.map(|error| ProjectConflict { project: Project::key(name.as_str()), error }));
     }
-    errors
+    found
 }
 
 /// Incus ties such a volume to its instance, and would not let it stay behind.
@@ -123,7 +156,7 @@ impl ProjectWithKept<'_> {
             self.kept.iter().map(|kept| ProjectShare::of(kept, &config, self.state)).collect();
         if let Some(violation) = shares.iter().flat_map(|share| &share.violations).find(|_| self.own_change().is_some())
         {
-            return Some(self.error(&format!("would refuse its own rules ({violation})"), "tighten the project later"));
+            return Some(self.error(&format!("would refuse its own rules ({violation})"), "keep its rules"));
         }
         // A prune alone leaves the sums as they are.
         let may_take_more =
@@ -146,7 +179,12 @@ impl ProjectWithKept<'_> {
         let name = |kept: &&Object| id_of(&kept.key).map_or_else(|| format!("that of {}", kept.key), str::to_owned);
         let kept = some_of(self.kept.iter().map(name).collect()).unwrap_or_default();
         let text = format!("the project {} {what} because of kept data: {kept}", self.name);
-        let help = format!("{remedy}, or give data up before its {KEEP_DELETED}: {}", suggest!("kept delete ID"));
+        let deletion = suggest!("kept delete ID");
+        let help = if self.kept.iter().any(|kept| id_of(&kept.key).is_some()) {
+            format!("{remedy}, or give data up before its {KEEP_DELETED}: {deletion}")
+        } else {
+            format!("{remedy} for this apply; to give the data up afterwards: {deletion}")
+        };
         Code::NotAppliedToLxd.error(text).helping(help)
     }
 }
