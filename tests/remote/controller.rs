@@ -253,6 +253,29 @@ fn the_status_shows_drift_hints_can_be_typed_and_name_the_right_daemon() {
     });
 }
 
+/// Commits a file in the repository `repo`, and returns its URL.
+fn commit_file(server: &Server, path: &str, text: &str) -> String {
+    server.sh("git init -q repo; mkdir -p repo/site");
+    server.write(&format!("repo/{path}"), text);
+    server.sh("git -C repo add .; git -C repo -c user.name=a -c user.email=a@example.org commit -qm change");
+    format!("file://{}", server.path("repo").display())
+}
+
+#[test]
+fn files_in_the_middle_of_a_git_operation_are_neither_applied_nor_saved() {
+    with(|server| {
+        commit_file(server, "site/a.yaml", &manifest(1));
+        server.write("empty.yaml", "profiles: []");
+        server.sh("git -C repo bisect start");
+        for command in ["apply repo/site", "apply empty.yaml --overlay repo/site", "plan repo/site --out site.plan"] {
+            assert_has(&server.seedbed(5, command), &["git is in the middle of a bisection"]);
+        }
+        server.seedbed(2, "plan repo/site");
+        server.sh("git -C repo bisect reset");
+        server.seedbed(0, "apply repo/site");
+    });
+}
+
 #[test]
 fn of_two_controllers_one_acts_and_the_other_takes_over() {
     with(|server| {

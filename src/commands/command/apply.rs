@@ -1,7 +1,6 @@
 //! `seedbed apply PATH…`: shows the plan, commits it as one entry, and waits until all members have applied it.
 
 use std::io::{IsTerminal, Write};
-use std::path::Path;
 use std::time::Duration;
 
 use clap::Args;
@@ -15,7 +14,6 @@ use crate::apply::{self, ApplySelection, How, Invocation, RollbackArgs, saved};
 use crate::duration;
 use crate::session::{Session, failure};
 use crate::site::{self, LocalSites, server};
-use seedbed_gitops::open_git_operation;
 use seedbed_kinds::data::DataId;
 use seedbed_kinds::records::history::checked_reason;
 use seedbed_model::{Code, Revision, suggest};
@@ -233,14 +231,9 @@ impl ApplyArgs {
     }
 
     async fn of_paths(&self, session: &Session) -> Result<Invocation, Failure> {
+        site::check_paths_finished(&self.paths, &self.layers)?;
         let input = apply::as_source::gather(&self.paths, &self.layers, &self.how, session).await?;
         let input = input.checked(&self.paths, session.screen)?;
-        if let Some(operation) = self.paths.iter().find_map(|path| open_git_operation(Path::new(path))) {
-            session.screen.say(&format!(
-                "warning: git is in the middle of {}, so these files may be no commit's",
-                operation.name
-            ));
-        }
         self.of_input(input, &self.paths, &self.how, session).await
     }
 

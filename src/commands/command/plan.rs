@@ -111,6 +111,9 @@ pub async fn run(args: &PlanArgs, session: &Session) -> Result<Exit, Failure> {
         overwrite::check(option, file, &inputs, &args.layers)?;
         args.base.check_output(option, file, (&args.paths, &args.layers))?;
     }
+    if args.keep.is_requested() {
+        site::check_paths_finished(&args.paths, &args.layers)?;
+    }
     // A file that cannot be written is reported before a plan is saved.
     args.summary.iter().try_for_each(|file| append(file, ""))?;
     let mut summary = None;

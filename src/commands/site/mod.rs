@@ -70,6 +70,18 @@ pub fn dir_of(paths: &[String]) -> Result<PathBuf, Failure> {
     }
 }
 
+/// Refuses paths in a work tree in which git has stopped halfway: their files may be those of no commit.
+pub fn check_paths_finished(paths: &[String], layers: &LayerArgs) -> Result<(), Failure> {
+    paths.iter().chain(&layers.overlays).try_for_each(|path| check_finished(Path::new(path)))
+}
+
+fn check_finished(path: &Path) -> Result<(), Failure> {
+    let Some(operation) = open_git_operation(path) else { return Ok(()) };
+    Err(Failure::new(Exit::Refused, format!("git is in the middle of {}, so the files are unfinished", operation.name))
+        .untouched("Nothing was sent to the cluster.")
+        .hint("finish or abort it first; to see how: git status"))
+}
+
 /// The usage error of a command that has neither a PATH nor sites.
 pub fn no_input() -> Failure {
     Failure::usage(format!("name a PATH, or declare sites in {SITES_FILE}"))
@@ -95,13 +107,7 @@ impl LocalSites {
 
     /// Refuses the files of a work tree in which git has stopped halfway.
     pub fn check_finished(&self) -> Result<(), Failure> {
-        let Some(operation) = open_git_operation(&Path::new(".").join(&self.dir)) else { return Ok(()) };
-        Err(Failure::new(
-            Exit::Refused,
-            format!("git is in the middle of {}, so the site is unfinished", operation.name),
-        )
-        .untouched("Nothing was sent to the cluster.")
-        .hint("finish or abort it first; to see how: git status"))
+        check_finished(&Path::new(".").join(&self.dir))
     }
 
     /// Where they are declared.
