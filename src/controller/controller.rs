@@ -64,8 +64,8 @@ pub async fn run(args: &WatchArgs, subject: &WatchSubject, board: &SourceBoard) 
 
     let work = async {
         prepare(&mut rounds.host).await?;
-        if args.once {
-            warn_of_suspension(&rounds.host).await?;
+        if args.once && !args.dry_run {
+            check_not_suspended(&rounds.host).await?;
         }
         if is_controller { control(&mut rounds, &mut seat).await } else { follow(&mut rounds).await }
     };
@@ -102,17 +102,16 @@ async fn prepare(host: &mut WatchHost<'_>) -> Result<(), Failure> {
     Ok(())
 }
 
-/// `--once` is a manual apply, which no suspension stops. A job that runs it would undo a rollback unnoticed.
-async fn warn_of_suspension(host: &WatchHost<'_>) -> Result<(), Failure> {
+/// A timer that runs `--once` would otherwise undo a rollback.
+async fn check_not_suspended(host: &WatchHost<'_>) -> Result<(), Failure> {
     let name = &host.subject.name;
     let until = host.session.target().suspended_until(name).await.map_err(failure)?;
-    if until.is_some_and(|until| host.now() < until) {
-        host.log.line(&format!(
-            "warning: source {name} is suspended, which does not stop --once; to resume it: {}",
-            suggest!("source resume {}", name)
-        ));
+    if until.is_none_or(|until| until <= host.now()) {
+        return Ok(());
     }
-    Ok(())
+    Err(Failure::new(Exit::Refused, format!("the source {name} is suspended"))
+        .untouched("Nothing was changed.")
+        .hint(format!("after a rollback, revert the files first; then: {}", suggest!("source resume {}", name))))
 }
 
 /// Runs the loop, and begins it anew whenever its settings change.

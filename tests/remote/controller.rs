@@ -331,8 +331,8 @@ fn a_controller_that_was_stopped_does_not_undo_a_rollback() {
         kill_process(Pid::from_child(&watch.0), Signal::TERM).expect("a signal");
         watch.0.wait().expect("its end");
 
-        server.write("first.yaml", &manifest(1));
-        assert_has(&server.seedbed(0, "watch first.yaml --source site --once"), &["which does not stop --once"]);
+        assert_has(&server.seedbed(5, "watch site --source site --once"), &["is suspended", "source resume site"]);
+        assert_eq!(cpu(server), "1");
         assert_has(&server.seedbed(0, "source resume site"), &["resumed, but nothing follows it now"]);
         assert_has(&server.seedbed(1, "source resume site"), &["no controller of this server has reported"]);
         let _watch = server.spawn("third.log", "watch site --source site");

@@ -48,6 +48,9 @@ def arguments_of(world, owner):
 
 def sync(world, name):
     result = world.lab.do(f"seedbed {arguments_of(world, name)} {world.wait}")
+    if world.is_remote and f"the source {name} is suspended" in result.text:
+        world.lab.must(f"seedbed source resume {name}")
+        return sync(world, name)
     if world.is_remote:
         return refusals_of(result)
     for _ in attempts(world.patience):
