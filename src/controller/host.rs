@@ -27,7 +27,9 @@ use seedbed_gitops::round::{
     SetApplyOutcome, SourceSet, StoredRounds,
 };
 use seedbed_gitops::site::{LocalSitesParser, SetDefinition, SetFiles, SiteRoot, SitesParser};
-use seedbed_gitops::{Digest, FileStamps, ParserFailure, Recipe, Resolver, SetRules, SopsKeys, Tree};
+use seedbed_gitops::{
+    Digest, FileStamps, ParserFailure, Recipe, Resolver, SecretFiles, SecretNames, SetRules, SopsKeys, Tree,
+};
 use seedbed_kinds::records::trial::Trial;
 use seedbed_kinds::source::{Reason, SourceState, SourceStatus};
 use seedbed_manifest::{Source, Variables};
@@ -383,8 +385,13 @@ impl LoopHost for WatchHost<'_> {
         })
     }
 
-    fn resolver(&self, _: &Path) -> Resolver<'_> {
-        apply::resolver()
+    /// Whoever can commit must not read the token of the repository, or the key of this client.
+    fn resolver(&self, top: &Path) -> Resolver<'_> {
+        if self.repository.is_none() {
+            return apply::resolver();
+        }
+        let files = SecretFiles::Below(vec![self.args.secrets_dir.clone(), top.to_owned()]);
+        Resolver { names: SecretNames::Only(&self.args.allow_env), files, ..apply::resolver() }
     }
 
     fn sops_keys(&self) -> SopsKeys<'_> {

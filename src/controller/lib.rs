@@ -89,6 +89,12 @@ pub struct WatchArgs {
     /// With --git: apply only commits that are signed by one of these allowed signers
     #[arg(long = "verify-signatures", value_name = "FILE", requires = "git")]
     verify: Option<PathBuf>,
+    /// With --git: commits may read secrets as file:/… below this directory
+    #[arg(long, value_name = "DIR", default_value = "/etc/seedbed/secrets", value_parser = absolute, requires = "git")]
+    secrets_dir: PathBuf,
+    /// With --git: commits may read the secret env:NAME; may be given several times
+    #[arg(long, value_name = "NAME", requires = "git")]
+    allow_env: Vec<String>,
     /// Serve /metrics and /healthz at this address, over plain HTTP
     #[arg(long, value_name = "ADDRESS:PORT", conflicts_with = "once")]
     listen: Option<SocketAddr>,
@@ -111,6 +117,10 @@ pub struct WatchArgs {
 
 fn repository(url: &str) -> Result<String, &'static str> {
     seedbed_kinds::source::address::fault(url).map_or_else(|| Ok(url.to_owned()), Err)
+}
+
+fn absolute(path: &str) -> std::io::Result<PathBuf> {
+    std::path::absolute(path)
 }
 
 impl WatchArgs {

@@ -243,7 +243,7 @@ async fn content(reference: SecretReference, resolver: &Resolver<'_>) -> Result<
     Ok(match reference {
         SecretReference::Env(name) if !resolver.names.has(&name) => {
             return Err(format!(
-                "the variable {name} may not be used here; allow it for a source: `source add --allow-env {name}`"
+                "the variable {name} may not be used here; give its source or its controller: --allow-env {name}"
             ));
         }
         SecretReference::Env(name) => {
@@ -314,9 +314,8 @@ impl SecretFiles {
     /// Opens a file that references may name. A refusal does not reveal whether the file exists.
     fn open(&self, path: &Path) -> Result<io::Result<std::fs::File>, String> {
         let Self::Below(dirs) = self else { return Ok(open_regular(path)) };
-        let refused = || {
-            "this file may not be used here; allow its directory for a source: `source add --secrets-dir`".to_owned()
-        };
+        let refused =
+            || "this file may not be used here; give its source or its controller: --secrets-dir DIR".to_owned();
         let real_dirs: Vec<PathBuf> = dirs.iter().filter_map(|dir| Some(follow(dir).ok()?.real)).collect();
         let is_named = |path: &Path| dirs.iter().chain(&real_dirs).any(|dir| path.starts_with(dir));
         let has_steps_up = path.components().any(|step| step == std::path::Component::ParentDir);

@@ -277,6 +277,42 @@ fn files_in_the_middle_of_a_git_operation_are_neither_applied_nor_saved() {
 }
 
 #[test]
+fn a_commit_reads_only_the_secrets_that_its_controller_grants() {
+    with(|server| {
+        server.sh(
+            "mkdir private granted; echo hush >private/token; echo open >granted/db; ln -s ../private granted/link",
+        );
+        let file = |path: &str| format!("file:{}", server.path(path).display());
+        let follow = |reference: &str, grants: &str| {
+            let profile =
+                format!("profiles: [{{name: app, secrets: [user.note], config: {{user.note: '{reference}'}}}}]");
+            let url = commit_file(server, "site/a.yaml", &profile);
+            server.try_on(
+                1,
+                &format!("TOKEN=hush DB=named seedbed --remote local watch site --git {url} --once {grants}"),
+            )
+        };
+        let grants = "--secrets-dir granted --allow-env DB";
+        for (reference, grants) in [
+            (file("private/token"), ""),
+            ("env:TOKEN".to_owned(), ""),
+            (file("granted/link/token"), grants),
+            (file("granted/../private/token"), grants),
+            ("env:TOKEN".to_owned(), grants),
+        ] {
+            let (code, said) = follow(&reference, grants);
+            assert!(code != 0 && said.contains("may not be used here"), "{reference}: {said}");
+            assert!(!server.has("/1.0/profiles/app"), "{reference}");
+        }
+        for (reference, value) in [(file("granted/db"), "open"), ("env:DB".to_owned(), "named")] {
+            let (code, said) = follow(&reference, grants);
+            assert_eq!(code, 0, "{said}");
+            assert_eq!(server.sh("lxc profile get app user.note").trim(), value);
+        }
+    });
+}
+
+#[test]
 fn of_two_controllers_one_acts_and_the_other_takes_over() {
     with(|server| {
         let commit = |cpu: u32| {
