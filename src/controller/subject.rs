@@ -7,6 +7,7 @@ use tokio::time::sleep;
 use super::WatchArgs;
 use super::origin::RepositoryCopy;
 use seedbed_commands::session::Session;
+use seedbed_commands::site::server_record::{ServerRecord, server_of};
 use seedbed_commands::site::{self, server};
 use seedbed_gitops::GitLock;
 use seedbed_gitops::round::retry_delay;
@@ -43,9 +44,16 @@ impl WatchSubject {
     /// Finds out what its server is.
     pub async fn connect(&self) -> Result<Session, Failure> {
         let Some(site) = &self.site else { return Ok(self.session.clone()) };
+        let is_named = self.session.remote.remote_url.is_some();
+        let is_from_commit = !is_named && !self.spec.git.is_empty();
+        let record = is_from_commit.then(|| ServerRecord::of(site, &self.spec.git)).transpose()?;
+        let is_recorded = record.as_ref().map(ServerRecord::check).transpose()?;
         let session = server::session_for(site, &self.session)?;
-        let session = if self.session.remote.remote_url.is_some() { session } else { session.detected().await? };
+        let session = if is_named { session } else { session.detected().await? };
         server::check_product(site, &session)?;
+        if is_recorded == Some(false) {
+            record.iter().try_for_each(ServerRecord::store)?;
+        }
         Ok(session)
     }
 
@@ -60,12 +68,11 @@ impl WatchSubject {
         if self.session.remote.remote_url.is_some() || now.remote == first.remote {
             return server::other_product(now, session);
         }
-        let server = |site: &Site| site.remote.clone().unwrap_or_else(|| "the local daemon".to_owned());
         Some(format!(
-            "{SITES_FILE} now gives the site {} to {}, and this controller stays with {}: restart it to follow",
+            "{SITES_FILE} now gives the site {} to {}, and this controller stays with {}: if that is intended, restart it",
             now.name,
-            server(now),
-            server(first)
+            server_of(now),
+            server_of(first)
         ))
     }
 }

@@ -214,6 +214,11 @@ impl Remotes<'_> {
         Some(self.own_dir()?.with_file_name("history.key"))
     }
 
+    /// The directory in which controllers note the server of each site that they follow.
+    pub fn followed_sites(&self) -> Option<PathBuf> {
+        Some(self.own_dir()?.with_file_name("followed-sites"))
+    }
+
     /// The certificates of the clusters that remotes have become members of.
     pub fn cluster_pins(&self) -> ClusterPins {
         ClusterPins(self.own_dir().map(|dir| dir.with_file_name("cluster-certificates")))

@@ -118,6 +118,14 @@ expect 4 'no controller has answered since' seedbed status
 expect 0 removed seedbed source remove old --remote lxd
 expect 0 '' seedbed status --remote lxd
 
+section a restart does not give a site another server either
+expect 5 'gives the site new to lxd, and this machine has followed it on incus' \
+    seedbed watch --site new --git "$repository" --once
+record=$(grep -oP 'if that is intended: rm \K.*' said)
+same "$(values)" 'home-5 old-5 new-4'
+rm "$record"
+expect 1 'belongs to the source .old.' seedbed watch --site new --git "$repository" --once
+
 section a window, and the cluster takes its site over
 release 6
 day=$(LC_ALL=C date -u -d '+3 days' +%a)

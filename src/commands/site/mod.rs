@@ -2,6 +2,7 @@
 
 mod merged;
 pub mod server;
+pub mod server_record;
 pub mod siblings;
 
 use std::path::{Path, PathBuf};
