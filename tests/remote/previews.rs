@@ -103,19 +103,31 @@ fn no_number_in_a_plan_or_a_status_depends_on_the_value_of_a_secret() {
 }
 
 #[test]
-fn an_export_names_the_values_that_may_have_a_password() {
+fn an_export_leaves_out_the_values_that_may_have_a_password_and_its_apply_keeps_them() {
     with(|server| {
-        assert!(!server.seedbed(0, "export").contains("for passwords"));
+        assert!(!server.seedbed(0, "export").contains("--show-secrets"));
         server
             .sh("lxc profile set default user.database=postgres://app:hush@db/app environment.PW=hush user.note=plain");
         server.sh("printf '#cloud-config\\npassword: hush\\n' | lxc profile set default cloud-init.user-data -");
-        let (code, warning) = server.try_on(1, "seedbed --remote local export >all.yaml");
-        assert_eq!(code, 0, "{warning}");
-        assert_has(
-            &warning,
-            &["check 3 values", "`user.database` of profile/default", "`environment.PW`", "user-data"],
-        );
-        assert!(!warning.contains("hush") && !warning.contains("user.note"), "{warning}");
+        server.sh("lxc project set default user.mirror=https://app:hush@mirror.example.org");
+        let (code, said) = server.try_on(1, "seedbed --remote local export >all.yaml");
+        assert_eq!(code, 0, "{said}");
+        assert_has(&said, &["4 values", "`user.database` of profile/default", "`environment.PW`", "user-data"]);
+        assert!(!said.contains("hush") && !said.contains("user.note"), "{said}");
+        assert_has(&server.read("all.yaml"), &["user.note: plain"]);
+        server.seedbed(0, "export --directory repository");
+        server.sh("seedbed --remote local export --format json >all.json; ! grep -r hush all.yaml all.json repository");
+
+        for _ in 0..2 {
+            server.seedbed(0, "apply all.yaml");
+            assert_eq!(server.seedbed(0, "export --show-secrets").matches("hush").count(), 4);
+        }
+        server.sh("seedbed --remote local export --show-secrets >whole.yaml");
+        server.seedbed(0, "apply whole.yaml");
+        assert_has(&server.seedbed(5, "export"), &["`user.mirror` of project/default", "would unset it"]);
+        server.sh("seedbed --remote local export profiles >profiles.yaml; ! grep hush profiles.yaml");
+        server.seedbed(0, "apply profiles.yaml");
+        assert_eq!(server.seedbed(0, "export --show-secrets").matches("hush").count(), 4);
     });
 }
 

@@ -37,6 +37,9 @@ pub struct ExportArgs {
     /// Include the objects of sources, which are left out otherwise because their manifests are elsewhere
     #[arg(long)]
     with_sources: bool,
+    /// Include the values that may have a password, such as environment.* and URLs with one; secret keys stay out
+    #[arg(long)]
+    show_secrets: bool,
     /// Write a repository into this empty directory: a file for each project and kind, .seedbed.yaml, and schemas for editors
     #[arg(long, value_name = "DIR")]
     directory: Option<PathBuf>,
@@ -60,6 +63,7 @@ pub async fn run(args: &ExportArgs, session: &Session) -> Result<Exit, Failure> 
     let unfinished = if session.lxd().is_some() { unfinished(&reply) } else { Vec::new() };
     let owners = owners(&reply);
     let trusted = certificates(&reply, &choices);
+    let indispensable = passwords::indispensable(&reply);
     let mut export = exported(reply);
     export.desired.objects.extend(trusted);
     let is_chosen = |key: &Key| choices.is_empty() || choices.iter().any(|choice| choice.names(key));
@@ -102,12 +106,12 @@ pub async fn run(args: &ExportArgs, session: &Session) -> Result<Exit, Failure> 
         remarks.push((key, "its creation was not finished: remove `apply: ignore` to finish it".to_owned()));
     }
     let exit = if is_complete { Exit::Done } else { Exit::NotConverged };
+    let withheld = if args.show_secrets { Vec::new() } else { passwords::leave_out(&mut export, &indispensable)? };
     let mut frame = frame(&export, choices.is_empty() && args.project.is_none());
     for (key, remark) in remarks.into_iter().filter(|(key, _)| export.desired.objects.contains_key(key)) {
         frame.comments.entry(key).or_default().push(remark);
     }
-    left_out.iter().for_each(|line| session.screen.say(line));
-    passwords::warnings(&export.desired).iter().for_each(|line| session.screen.say(line));
+    left_out.iter().chain(&withheld).for_each(|line| session.screen.say(line));
     if session.screen.format.is_for_programs() && args.directory.is_none() {
         session.screen.write_value(&json!(export.desired))?;
         return Ok(exit);
