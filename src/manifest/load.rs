@@ -23,7 +23,7 @@ use super::set::{cluster, collect, count};
 use super::source::{Layers, Source, batches};
 use super::yaml::dom::Document;
 use super::yaml::parse::{Parsed, parse};
-use super::yaml::substitute::{Variables, substitute};
+use super::yaml::substitute::{Substitution, Variables};
 use seedbed_model::{Code, Finding};
 
 /// Sections that affect the whole set. They are kept over all batches.
@@ -90,6 +90,8 @@ type ProgressCallback<'t> = dyn Fn(&str) + Sync + 't;
 struct Loader<'s> {
     sources: &'s [Source],
     variables: Option<&'s Variables>,
+    /// That of the running pass over the sources.
+    substitution: Option<Substitution<'s>>,
     /// Whether the set may have variables that are not replaced, or ciphertext.
     checks_values: bool,
     options: &'s Options,
@@ -124,6 +126,7 @@ impl<'s> Loader<'s> {
         Self {
             sources,
             variables,
+            substitution: variables.map(Substitution::new),
             checks_values: sources.iter().any(values::may_be_in),
             options,
             on_progress,
@@ -155,6 +158,7 @@ impl<'s> Loader<'s> {
                 break;
             }
         }
+        self.substitution = self.variables.map(Substitution::new);
         let checked = self.checked(&kept);
         let mut linter = self.linter(vec![checked]);
         for (number, batch) in batches.iter().enumerate().take_while(|_| !self.is_too_large()) {
@@ -208,8 +212,8 @@ impl<'s> Loader<'s> {
     fn read(&self, source: &'s Source) -> Parsed<'s> {
         (self.on_progress)(&source.path);
         let mut parsed = parse(source, &self.options.limits);
-        for (document, variables) in parsed.documents.iter_mut().zip(std::iter::repeat(self.variables)) {
-            parsed.findings.extend(variables.into_iter().flat_map(|all| substitute(document, all)));
+        if let Some(substitution) = &self.substitution {
+            parsed.findings.extend(parsed.documents.iter_mut().flat_map(|document| substitution.apply(document)));
         }
         parsed
     }

@@ -11,7 +11,7 @@ use crate::set::origin::is_merged;
 use crate::source::Source;
 use crate::yaml::dom::{Document, Span, YamlNode};
 use crate::yaml::parse::parse;
-use crate::yaml::substitute::{Variables, substitute};
+use crate::yaml::substitute::{Substitution, Variables};
 use seedbed_model::{Declared, Key, MemberName};
 
 /// Where a value is written.
@@ -46,13 +46,14 @@ struct OriginWalk<'a> {
 impl SetOrigins {
     /// Those of these sources, which are in the order of their layers.
     pub fn of(sources: &[Source], variables: Option<&Variables>) -> Self {
+        let substitution = variables.map(Substitution::new);
         let mut origins = Self::default();
         for source in sources {
             let file = Arc::from(source.path.as_str());
             let walk = OriginWalk { file: &file, text: &source.text, variables };
             for mut document in parse(source, &InputLimits::default()).documents {
-                if let Some(variables) = variables {
-                    substitute(&mut document, variables);
+                if let Some(substitution) = &substitution {
+                    substitution.apply(&mut document);
                 }
                 origins.add_objects(&document, &walk);
                 origins.add_cluster(&document, &walk);

@@ -12,7 +12,7 @@ use crate::schema::section::{self, KindSection};
 use crate::yaml::dom::{Document, Value, YamlNode};
 use crate::yaml::edit::{EditRefusal, YamlChange, YamlEdit, provided};
 use crate::yaml::parse::parse;
-use crate::yaml::substitute::substitute;
+use crate::yaml::substitute::Substitution;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::project::Project;
 use seedbed_model::{Key, steps_of};
@@ -57,13 +57,14 @@ struct Destination {
 
 impl<'a> LayeredDocuments<'a> {
     pub fn of(set: &'a WritableSet<'a>) -> Self {
+        let substitution = set.variables.map(Substitution::new);
         let mut documents = Vec::new();
         for (layer, sources) in set.layers.iter().enumerate() {
             for source in sources {
                 for (position, written) in parse(source, &InputLimits::default()).documents.into_iter().enumerate() {
                     let mut substituted = Document { root: written.root.clone(), ..written };
-                    if let Some(variables) = set.variables {
-                        substitute(&mut substituted, variables);
+                    if let Some(substitution) = &substitution {
+                        substitution.apply(&mut substituted);
                     }
                     let is_in_last_layer = layer + 1 == set.layers.len();
                     documents.push(SetDocument { is_in_last_layer, position, written, substituted });

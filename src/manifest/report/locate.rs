@@ -13,7 +13,7 @@ use crate::set::origin::{PathReach, responsible};
 use crate::source::Source;
 use crate::yaml::dom::{Document, Entry, Span, YamlNode};
 use crate::yaml::parse::{Parsed, parse};
-use crate::yaml::substitute::{Variables, substitute};
+use crate::yaml::substitute::{Substitution, Variables};
 use seedbed_model::{Finding, Key, MemberName, Place, pointer, steps_of};
 
 /// Sets the line and the column of every finding whose pointer leads to a node in the sources. These are one set, in the
@@ -37,9 +37,9 @@ pub fn locate_with_variables(findings: &mut [Finding], sources: &[Source], varia
             continue;
         }
         let mut parsed = parse(source, &InputLimits::default());
-        if let Some(variables) = variables {
+        if let Some(substitution) = variables.map(Substitution::new) {
             for document in &mut parsed.documents {
-                substitute(document, variables);
+                substitution.apply(document);
             }
         }
         let declarations: Vec<Declaration<'_>> = parsed.documents.iter().flat_map(declarations_in).collect();

@@ -3,6 +3,7 @@
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
 use super::dom::{Document, Value, YamlNode};
 use super::inside::span_of_variable;
@@ -21,19 +22,48 @@ pub struct VariableFinding {
     pub at: usize,
 }
 
-/// Replaces every `${NAME}` in the values of a document. `$${` is an escaped `${`.
-pub fn substitute(document: &mut Document<'_>, variables: &Variables) -> Vec<Finding> {
-    let mut walk = Walk { file: document.file, source: document.text, variables, findings: Vec::new() };
-    walk.node(&mut document.root);
-    // An alias repeats the value with the same place.
-    walk.findings.dedup();
-    walk.findings
+/// How many bytes the variables of one set may insert. Each use of a variable is a copy.
+const INSERTED_BYTES_MAX: usize = 64 << 20;
+
+/// Replaces the variables in the documents of one set, also from several threads.
+pub struct Substitution<'v> {
+    variables: &'v Variables,
+    inserted_bytes: AtomicUsize,
+}
+
+impl<'v> Substitution<'v> {
+    pub fn new(variables: &'v Variables) -> Self {
+        Self { variables, inserted_bytes: AtomicUsize::new(0) }
+    }
+
+    /// Replaces every `${NAME}` in the values of a document. `$${` is an escaped `${`.
+    pub fn apply(&self, document: &mut Document<'_>) -> Vec<Finding> {
+        let mut walk = Walk { file: document.file, source: document.text, substitution: self, findings: Vec::new() };
+        walk.node(&mut document.root);
+        // An alias repeats the value with the same place.
+        walk.findings.dedup();
+        walk.findings
+    }
+
+    /// The text for one use of a variable. Only the use that passes the limit is an error, and later ones are empty.
+    fn value(&self, name: &str) -> Result<&'v str, Box<Finding>> {
+        let value = self.variables.get(name).ok_or_else(|| unknown(name, self.variables))?;
+        let before = self.inserted_bytes.fetch_add(value.len(), Ordering::Relaxed);
+        if before > INSERTED_BYTES_MAX {
+            return Ok("");
+        }
+        if before + value.len() <= INSERTED_BYTES_MAX {
+            return Ok(value);
+        }
+        let text = format!("the variables of this set insert more than {} MiB", INSERTED_BYTES_MAX >> 20);
+        Err(Box::new(Code::SetTooLarge.error(text).helping("put a large value into one profile, or split the set")))
+    }
 }
 
 struct Walk<'v, 'a> {
     file: &'a str,
     source: &'a str,
-    variables: &'v Variables,
+    substitution: &'v Substitution<'v>,
     findings: Vec<Finding>,
 }
 
@@ -43,7 +73,7 @@ impl Walk<'_, '_> {
         match &mut node.value {
             Value::List(items) => items.iter_mut().for_each(|item| self.node(item)),
             Value::Map(entries) => entries.iter_mut().for_each(|entry| self.node(&mut entry.value)),
-            Value::Scalar(scalar) if scalar.text.contains("${") => match replaced(&scalar.text, self.variables) {
+            Value::Scalar(scalar) if scalar.text.contains("${") => match replaced(&scalar.text, self.substitution) {
                 Ok(text) => {
                     scalar.text = Cow::Owned(text);
                     // A substituted value of `null` is a string.
@@ -59,7 +89,7 @@ impl Walk<'_, '_> {
     }
 }
 
-fn replaced(text: &str, variables: &Variables) -> Result<String, VariableFinding> {
+fn replaced(text: &str, substitution: &Substitution<'_>) -> Result<String, VariableFinding> {
     let mut out = String::with_capacity(text.len());
     let mut left = text;
     while let Some(at) = left.find("${") {
@@ -77,10 +107,7 @@ fn replaced(text: &str, variables: &Variables) -> Result<String, VariableFinding
             let help = "write ${NAME} with letters, digits and _, or $${ for the two characters themselves";
             return Err(refused(finding.helping(help)));
         };
-        match variables.get(name) {
-            Some(value) => out.push_str(value),
-            None => return Err(refused(unknown(name, variables))),
-        }
+        out.push_str(substitution.value(name).map_err(|finding| refused(*finding))?);
         left = after;
     }
     out.push_str(left);
@@ -168,7 +195,7 @@ mod tests {
             ("${SELF}", "${POOL}"),
         ] {
             assert_eq!(
-                replaced(text, &own).map_err(|refused| refused.finding.message),
+                replaced(text, &Substitution::new(&own)).map_err(|refused| refused.finding.message),
                 Ok(wanted.to_owned()),
                 "{text}"
             );
@@ -176,11 +203,21 @@ mod tests {
     }
 
     #[test]
+    fn the_uses_of_all_variables_have_one_limit_and_one_error() {
+        let large = Variables::from([("TEXT".to_owned(), "x".repeat(1 << 20))]);
+        let substitution = Substitution::new(&large);
+        let uses: Vec<_> = (0..100).map(|_| replaced("${TEXT}", &substitution).map(|text| text.len())).collect();
+        assert_eq!(uses.iter().flatten().sum::<usize>(), 64 << 20);
+        let errors: Vec<_> = uses.iter().filter_map(|used| Some(&used.as_ref().err()?.finding.message)).collect();
+        assert_eq!(errors, ["the variables of this set insert more than 64 MiB"]);
+    }
+
+    #[test]
     fn what_is_unknown_or_malformed_is_an_error_with_a_hint() {
-        let finding = replaced("${POOl}", &variables()).expect_err("unknown").finding;
+        let finding = replaced("${POOl}", &Substitution::new(&variables())).expect_err("unknown").finding;
         assert_eq!((finding.code.as_str(), finding.note.as_deref()), ("SB190", Some("did you mean `POOL`?")));
         for text in ["${", "${POOL", "${}", "${PO OL}", "${1}", "${POOL:-x}"] {
-            assert_eq!(replaced(text, &variables()).expect_err(text).finding.code, "SB191");
+            assert_eq!(replaced(text, &Substitution::new(&variables())).expect_err(text).finding.code, "SB191");
         }
     }
 }
