@@ -33,7 +33,7 @@ use seedbed_gitops::{
 use seedbed_kinds::records::trial::Trial;
 use seedbed_kinds::source::{Reason, SourceState, SourceStatus};
 use seedbed_manifest::{Source, Variables};
-use seedbed_model::{Code, Config, Desired, Finding, Key, Revision, Timestamp};
+use seedbed_model::{Config, Desired, Finding, Key, Revision, Timestamp};
 use seedbed_target::controller::{ControllerOrders, ControllerReport, taken_over};
 use seedbed_target::{Capability, ServerChange, TriedSet};
 use seedbed_target::{TargetError, Verdict};
@@ -232,23 +232,14 @@ impl<'a> WatchHost<'a> {
         }
     }
 
-    /// Adds the variables of the command line. With `--git`, a file of them is that of the commit, unless this machine has one
-    /// at the same path, which earlier releases have read.
+    /// Adds the variables of the command line. With `--git`, a file of them is that of the commit, if that has it.
     fn add_variables(&self, files: &mut SetFiles, stamps: &mut FileStamps) -> Result<(), Failure> {
         let mut named = self.named.clone();
         let checkout = files.loader.roots.top.as_deref().filter(|_| files.loader.is_commit);
         for file in named.layers.vars.iter_mut().chain(&mut named.layers.env_file) {
             let committed = checkout.filter(|_| origin::is_in_repository(file)).map(|dir| dir.join(&*file));
             match committed.filter(|committed| committed.is_file()) {
-                Some(committed) if !file.exists() => *file = committed,
-                Some(_) => {
-                    let text =
-                        format!("{} is read from the working directory, and not from the commit", file.display());
-                    files
-                        .findings
-                        .push(Code::UnlikeSource.warning(text).helping("declare it as the `env_file` of a site"));
-                    stamps.add(file.clone());
-                }
+                Some(committed) => *file = committed,
                 None if file.is_file() => stamps.add(file.clone()),
                 None => {}
             }

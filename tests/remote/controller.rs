@@ -313,6 +313,17 @@ fn a_commit_reads_only_the_secrets_that_its_controller_grants() {
 }
 
 #[test]
+fn the_variables_come_from_the_commit_and_not_from_an_older_checkout() {
+    with(|server| {
+        commit_file(server, "site/a.yaml", "profiles: [{name: web, config: {limits.cpu: '${CPUS}'}}]");
+        let url = commit_file(server, "prod.env", "CPUS=4");
+        server.write("prod.env", "CPUS=1");
+        server.seedbed(0, &format!("watch site --env-file prod.env --git {url} --once"));
+        assert_eq!(cpu(server), "4");
+    });
+}
+
+#[test]
 fn of_two_controllers_one_acts_and_the_other_takes_over() {
     with(|server| {
         let commit = |cpu: u32| {
