@@ -324,6 +324,19 @@ fn the_variables_come_from_the_commit_and_not_from_an_older_checkout() {
 }
 
 #[test]
+fn a_full_disk_is_not_the_fault_of_a_commit() {
+    with(|server| {
+        commit_file(server, "site/a.yaml", &manifest(1));
+        let url = commit_file(server, "notes.txt", &"x".repeat(2_000_000));
+        let watch = format!("TMPDIR=$PWD/small seedbed --remote local watch site --git {url} --once");
+        let (code, said) = server
+            .try_on(1, &format!("mkdir small; unshare -m sh -c 'mount -t tmpfs -o size=1m tmpfs small; {watch}'"));
+        assert!(code != 0 && said.contains("cannot check the commit out"), "{said}");
+        server.sh(&watch);
+    });
+}
+
+#[test]
 fn of_two_controllers_one_acts_and_the_other_takes_over() {
     with(|server| {
         let commit = |cpu: u32| {

@@ -10,6 +10,9 @@ use super::{GitError, GitRemote};
 use seedbed_kinds::source::commits::CommitSummary;
 use seedbed_model::{Timestamp, printable, words};
 
+/// What git says of a commit that no machine can check out. It exits with the same code for a full disk.
+const COMMIT_FAULTS: [&str; 3] = ["invalid path", "File name too long", "did not match any file"];
+
 /// A commit that takes longer to fetch is too large, or its server does not answer.
 const FETCH_LIMIT: Duration = Duration::from_secs(120);
 const LOCAL_LIMIT: Duration = Duration::from_secs(60);
@@ -198,7 +201,12 @@ impl Repository {
         let done = program.run().await;
         // Each checkout has an index of its own.
         let _absent = fs::remove_file(&index);
-        done.map(drop).map_err(|cause| GitError::Unusable { commit: commit.to_owned(), why: cause.to_string() })
+        done.map(drop).map_err(|cause| match cause {
+            ProgramError::Failed(_, why) if COMMIT_FAULTS.iter().any(|fault| why.contains(fault)) => {
+                GitError::Unusable { commit: commit.to_owned(), why }
+            }
+            cause => GitError::disk("check the commit out into", dir)(std::io::Error::other(cause)),
+        })
     }
 
     fn git(&self, args: &[&str], limit: Duration) -> Program {
