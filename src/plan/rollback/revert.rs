@@ -48,7 +48,7 @@ pub fn revert(
 }
 
 /// The plan that leaves the new objects with data, and what they use, if only those bar a rollback. Nobody has allowed their
-/// deletion, and that is no reason to keep the other changes.
+/// deletion, and that is no reason to keep the other changes. A project whose earlier limits have no room for them stays too.
 fn beside_new_data(
     (past, hosts): (&PriorState, HostedBy),
     refused: &PlanFindings,
@@ -56,13 +56,20 @@ fn beside_new_data(
     context: &Context<'_>,
     rng: &mut dyn Rng,
 ) -> Option<Plan> {
-    let only_deletions =
-        |findings: &PlanFindings| findings.errors().all(|(_, error)| error.code == Code::RevertCannotDelete);
-    let mut objects = refused.errors().filter_map(|(subject, _)| state.get(subject?));
-    if !only_deletions(refused) || !objects.any(|object| holds_data(object) || holds_data_without_id(object)) {
+    let is_of_limit = |subject: Option<&Key>, error: &Finding| {
+        error.code == Code::ProjectRestriction && subject.is_some_and(|key| kinds::project_of(key).is_some())
+    };
+    let may_be_left = |findings: &PlanFindings| {
+        findings.errors().all(|(subject, error)| error.code == Code::RevertCannotDelete || is_of_limit(subject, error))
+    };
+    let has_data = |key: &Key| state.get(key).is_some_and(|object| holds_data(object) || holds_data_without_id(object));
+    let created = past.created_since(state);
+    let is_of_new_data = |(subject, error): (Option<&Key>, &Finding)| {
+        subject.is_some_and(has_data) || is_of_limit(subject, error) && created.iter().any(has_data)
+    };
+    if !may_be_left(refused) || !refused.errors().any(is_of_new_data) {
         return None;
     }
-    let created = past.created_since(state);
     let mut past = past.clone();
     let mut left = refusals::leave_out(&mut past, refused, state);
     loop {
@@ -73,7 +80,7 @@ fn beside_new_data(
                 rollback.plan.notes.extend(rollback.left.iter().map(remainder::warning));
                 return Some(rollback.plan);
             }
-            Err(findings) if only_deletions(&findings) && past.count() > 0 => {
+            Err(findings) if may_be_left(&findings) && past.count() > 0 => {
                 left.extend(refusals::leave_out(&mut past, &findings, state));
             }
             Err(_) => return None,
@@ -122,14 +129,15 @@ pub(crate) fn revert_with_subjects(
 pub fn revert_for_lxd(past: &PriorState, state: &ClusterState, context: &Context<'_>, rng: &mut dyn Rng) -> Plan {
     let past = &*past.protected(state);
     let created = past.created_since(state);
-    let plan = for_display(compute(
+    let (plan, findings) = compute(
         PlanGoal { removed: &created, past: Some(past), ..PlanGoal::of(&past.desired(state), HostedBy::Lxd) },
         state,
         context,
         rng,
-    ));
-    if !plan.barred.is_empty() {
-        return plan;
+    );
+    if findings.has_error() {
+        let partial = beside_new_data((past, HostedBy::Lxd), &findings, state, context, rng);
+        return partial.unwrap_or_else(|| for_display((plan, findings)));
     }
     complete(plan.clone(), (past, HostedBy::Lxd), created, NewData::IsSetAside, state, context)
         .or_else(|findings| beside_new_data((past, HostedBy::Lxd), &findings, state, context, rng).ok_or(findings.all))
