@@ -118,16 +118,18 @@ fn an_export_leaves_out_the_values_that_may_have_a_password_and_its_apply_keeps_
         server.seedbed(0, "export --directory repository");
         server.sh("seedbed --remote local export --format json >all.json; ! grep -r hush all.yaml all.json repository");
 
-        for _ in 0..2 {
-            server.seedbed(0, "apply all.yaml");
-            assert_eq!(server.seedbed(0, "export --show-secrets").matches("hush").count(), 4);
-        }
         server.sh("seedbed --remote local export --show-secrets >whole.yaml");
-        server.seedbed(0, "apply whole.yaml");
+        assert_eq!(server.read("whole.yaml").matches("hush").count(), 4);
+
+        let stored = || server.sh("lxc profile show default; lxc project show default").matches("hush").count();
+        for manifest in ["all.yaml", "all.yaml", "whole.yaml"] {
+            server.seedbed(0, &format!("apply {manifest}"));
+            assert_eq!(stored(), 4, "{manifest}");
+        }
         assert_has(&server.seedbed(5, "export"), &["`user.mirror` of project/default", "would unset it"]);
         server.sh("seedbed --remote local export profiles >profiles.yaml; ! grep hush profiles.yaml");
         server.seedbed(0, "apply profiles.yaml");
-        assert_eq!(server.seedbed(0, "export --show-secrets").matches("hush").count(), 4);
+        assert_eq!(stored(), 4);
     });
 }
 
