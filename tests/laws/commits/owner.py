@@ -10,6 +10,7 @@ from ..observe.hosts import RealMachine, ServerMachine, Store
 from .server import Answer, LabServer
 from .session import OWNER, require
 
+STALE = 7
 APPLY = ["apply", "site.yaml", *OWNER]
 
 
@@ -29,6 +30,9 @@ class OwnedSite:
     def converge(self, manifest: dict) -> None:
         self.server.write("site.yaml", manifest)
         applied = self.server.seedbed(*APPLY)
+        # A member records the end of a restore just after the instance is ready, which outdates a plan.
+        if applied.code == STALE and self.server.product == "linux":
+            applied = self.server.seedbed(*APPLY)
         require(self.has_converged(applied), "a valid commit is not applied", applied.text)
 
     def has_converged(self, answer: Answer) -> bool:

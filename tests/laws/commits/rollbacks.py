@@ -3,14 +3,14 @@
 import json
 import os
 import random
+import time
 from collections import Counter
 from copy import deepcopy
 
-from .owner import APPLY, OwnedSite
+from .owner import APPLY, STALE, OwnedSite
 from .relay import KillingRelay
 from .session import OWNER, report, require
 
-STALE = 7
 IMAGES = ["box", "crate"]
 USER_DATA = "cloud-init.user-data"
 # The writes of the longest commits. A cluster of Seedbed gets a plan and an apply.
@@ -106,9 +106,10 @@ class Session:
         else:
             self.lab.converge(site)
         undone = self.lab.as_colleague("rollback", str(revision))
-        # A cluster goes on with the apply of a killed client, which can outdate a plan.
-        for _ in range(5 if self.server.product == "linux" else 0):
-            if undone.code == STALE or "plan again" in undone.text:
+        # A cluster goes on with the apply of a killed client, which can outdate a plan, or be amid a rename.
+        for _ in range(10 if self.server.product == "linux" else 0):
+            if undone.code == STALE or "plan again" in undone.text or "apply again after that" in undone.text:
+                time.sleep(1)
                 undone = self.lab.as_colleague("rollback", str(revision))
         require(self.lab.has_converged(undone), "a client with an empty home cannot roll back", undone.text)
         self.lab.require_witnesses(witnesses)
