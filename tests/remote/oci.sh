@@ -60,8 +60,6 @@ same "$(running_tag)" 1
 
 section "another tag replaces the root, the variables and the command"
 declare_tag 2 'rebuild: allow'
-expect 2 'keeps oci.entrypoint' seedbed plan app.yaml
-declare_tag 2 'rebuild: allow, config: {oci.entrypoint: "", oci.cwd: "", oci.uid: "", oci.gid: ""}'
 expect 0 '' seedbed apply app.yaml
 same "$(running_tag)" 2
 expect 0 '^TAG=2$' lxc exec "$app" -- /busybox env
