@@ -231,7 +231,7 @@ fn a_rollback_leaves_the_limit_that_its_kept_data_needs() {
         assert_has(&server.seedbed(1, &format!("plan site.yaml {OWNER}")), &["raise the limit for this apply"]);
 
         // The first rollback sets the instance aside, and the second finds it kept.
-        for warning in ["limits.instances of the project shop is 1", "its earlier settings leave no room"] {
+        for warning in ["no room for its new data", "no room for its kept data"] {
             assert_has(&server.seedbed(0, "rollback 1"), &[warning]);
             assert_has(&server.seedbed(0, "kept list"), &["second"]);
             assert_eq!(server.sh("lxc project get shop limits.instances").trim(), "2");

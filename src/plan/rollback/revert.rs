@@ -75,6 +75,11 @@ fn beside_new_data(
     loop {
         match revert_with_subjects((&past, hosts), NewData::IsSetAside, state, context, rng) {
             Ok(plan) => {
+                let is_earlier_project = |key: &Key| kinds::project_of(key).is_some() && !created.contains(key);
+                for project in left.iter_mut().filter(|stays| is_earlier_project(&stays.key)) {
+                    "it keeps its present settings: the earlier ones leave no room for its new data"
+                        .clone_into(&mut project.why);
+                }
                 let mut rollback = Rollback { plan, left };
                 leftovers::stop(&mut rollback, &created, state);
                 rollback.plan.notes.extend(rollback.left.iter().map(remainder::warning));

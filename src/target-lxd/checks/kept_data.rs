@@ -71,8 +71,12 @@ pub fn too_strict(
     let is_changed =
         |key: &Key| plan.changes.iter().any(|change| change.key == *key && change.action == Action::Update);
     let projects = conflicts(plan, writes, state, snapshot).into_iter().map(|conflict| conflict.project);
-    let why =
-        || format!("its earlier settings leave no room for its kept data; see: {}", suggest!("kept list").plain());
+    let why = || {
+        format!(
+            "it keeps its present settings: the earlier ones leave no room for its kept data; see: {}",
+            suggest!("kept list").plain()
+        )
+    };
     projects.filter(is_changed).map(|key| RemainingChange { key, why: why() }).collect()
 }
 
