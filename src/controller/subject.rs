@@ -45,8 +45,7 @@ impl WatchSubject {
     pub async fn connect(&self) -> Result<Session, Failure> {
         let Some(site) = &self.site else { return Ok(self.session.clone()) };
         let is_named = self.session.remote.remote_url.is_some();
-        let is_from_commit = !is_named && !self.spec.git.is_empty();
-        let record = is_from_commit.then(|| ServerRecord::of(site, &self.spec.git)).transpose()?;
+        let record = self.record(site)?;
         let is_recorded = record.as_ref().map(ServerRecord::check).transpose()?;
         let session = server::session_for(site, &self.session)?;
         let session = if is_named { session } else { session.detected().await? };
@@ -55,6 +54,12 @@ impl WatchSubject {
             record.iter().try_for_each(ServerRecord::store)?;
         }
         Ok(session)
+    }
+
+    /// Where the server of a site is noted, if a commit names it.
+    fn record<'a>(&self, site: &'a Site) -> Result<Option<ServerRecord<'a>>, Failure> {
+        let is_from_commit = self.session.remote.remote_url.is_none() && !self.spec.git.is_empty();
+        is_from_commit.then(|| ServerRecord::of(site, &self.spec.git)).transpose()
     }
 
     /// The name of its server, if that is not the daemon of this machine.
@@ -68,8 +73,10 @@ impl WatchSubject {
         if self.session.remote.remote_url.is_some() || now.remote == first.remote {
             return server::other_product(now, session);
         }
+        let record = self.record(first).ok().flatten();
+        let removal = record.map(|record| format!(" after: {}", record.removal())).unwrap_or_default();
         Some(format!(
-            "{SITES_FILE} now gives the site {} to {}, and this controller stays with {}: if that is intended, restart it",
+            "{SITES_FILE} now gives the site {} to {}, and this controller stays with {}: if that is intended, restart it{removal}",
             now.name,
             server_of(now),
             server_of(first)

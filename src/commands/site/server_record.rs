@@ -29,7 +29,8 @@ impl<'a> ServerRecord<'a> {
     /// That of a site in the repository at this URL.
     pub fn of(site: &'a Site, url: &str) -> Result<Self, Failure> {
         let dir = REMOTES.followed_sites().ok_or_else(|| Failure::usage("HOME is not set").hint(OTHER_WAYS))?;
-        let file = dir.join(format!("{}-{}", site.name, Digest::of_bytes(url.as_bytes()).short()));
+        let repository = url.trim_end_matches('/').trim_end_matches(".git");
+        let file = dir.join(format!("{}-{}", site.name, Digest::of_bytes(repository.as_bytes()).short()));
         Ok(Self { site, dir, file })
     }
 
@@ -51,7 +52,12 @@ impl<'a> ServerRecord<'a> {
         );
         Err(Failure::new(Exit::Refused, text)
             .untouched("Nothing was sent to any server.")
-            .hint(format!("if that is intended: {}", words!("rm {}", self.file.display()).line())))
+            .hint(format!("if that is intended: {}", self.removal())))
+    }
+
+    /// The command with which a person accepts another server.
+    pub fn removal(&self) -> String {
+        words!("rm {}", self.file.display()).line()
     }
 
     /// Writes the record, whole or not at all.
