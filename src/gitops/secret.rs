@@ -314,8 +314,10 @@ impl SecretFiles {
     /// Opens a file that references may name. A refusal does not reveal whether the file exists.
     fn open(&self, path: &Path) -> Result<io::Result<std::fs::File>, String> {
         let Self::Below(dirs) = self else { return Ok(open_regular(path)) };
-        let refused =
-            || "this file may not be used here; give its source or its controller: --secrets-dir DIR".to_owned();
+        let refused = || {
+            "this file may not be used here; it must be below the --secrets-dir of its source or its controller"
+                .to_owned()
+        };
         let real_dirs: Vec<PathBuf> = dirs.iter().filter_map(|dir| Some(follow(dir).ok()?.real)).collect();
         let is_named = |path: &Path| dirs.iter().chain(&real_dirs).any(|dir| path.starts_with(dir));
         let has_steps_up = path.components().any(|step| step == std::path::Component::ParentDir);
