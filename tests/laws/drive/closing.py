@@ -60,7 +60,7 @@ def restore(world, store, stored, name):
 
 def keep_export(world):
     """Exports the baseline once. The sources are left out, since they would compete with the export."""
-    line = "seedbed export --with-sources | sed '/^sources:/,/^$/d' >whole.yaml"
+    line = "seedbed export --with-sources --show-secrets | sed '/^sources:/,/^$/d' >whole.yaml"
     if line not in world.lab.script:
         world.lab.must(line)
 

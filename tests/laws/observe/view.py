@@ -68,7 +68,7 @@ def kept_in(said):
 
 
 def exported(lab):
-    return {key_of(it["key"]): it for it in answer(lab, "export", "--with-sources")["objects"]}
+    return {key_of(it["key"]): it for it in answer(lab, "export", "--with-sources", "--show-secrets")["objects"]}
 
 
 def look(lab, host, members, faults):
