@@ -45,6 +45,7 @@ const OF_OTHERS: &[(&str, usize, &str)] = &[
     ("src/client/missing.rs", 1, "the same"),
     ("src/commands/base/mod.rs", 1, "git"),
     ("src/commands/command/drift/expect.rs", 1, "a user's file"),
+    ("src/gitops/git/repository.rs", 1, "git"),
     ("src/target-lxd/events.rs", 1, "the events of LXD and Incus"),
     ("src/target-lxd/snapshot/stale_profiles.rs", 2, "the same"),
     ("src/target-lxd/write/executor.rs", 2, "the answers of LXD and Incus"),
