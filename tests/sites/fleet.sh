@@ -124,7 +124,7 @@ expect 5 'gives the site new to lxd, and this machine has followed it on incus' 
 record=$(grep -oP 'if that is intended: rm \K.*' said)
 same "$(values)" 'home-5 old-5 new-4'
 rm "$record"
-expect 1 'belongs to the source .old.' seedbed watch --site new --git "$repository" --once
+expect 5 'belongs to the source .old.' seedbed watch --site new --git "$repository" --once
 
 section a window, and the cluster takes its site over
 release 6
