@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use crate::checks::{cautions, kept_data, obstacles, parents};
+use crate::checks::{cautions, kept_data, obstacles, parents, volume_guards};
 use crate::extensions::{ServerExtensions, lacking};
 use crate::info::Info;
 use crate::link::ServerLink;
@@ -241,6 +241,10 @@ pub fn plan(
     let planned_writes = writes(&plan);
     findings.extend(obstacles::of_instances(&plan, &planned_writes, &state, snapshot));
     findings.extend(kept_data::obstacles(&plan, &planned_writes, &state, (snapshot, &inventory)));
+    if further.past.is_none() {
+        findings.extend(volume_guards::refusals(&planned_writes, &state));
+        findings.extend(volume_guards::warnings(&state));
+    }
     findings.extend(parents::taken(&plan, &planned_writes, &state));
     findings.extend(product::changes::refused(&plan, desired, &state, &snapshot.info, &further.listed));
     findings.extend(product::keys::unknown(&plan, desired, &state, &snapshot.info, &further.listed));

@@ -33,7 +33,7 @@ use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_kinds::tables::shared;
 use seedbed_kinds::zone_record::ZoneRecord;
 use seedbed_kinds::{self as kinds, Resource as _, Routes, Scope};
-use seedbed_model::{CollectMap as _, Key, MemberName, PlacementPolicy, ProjectName, Timestamp, read_bool};
+use seedbed_model::{CollectMap as _, Key, MemberName, PlacementPolicy, ProjectName, Spec, Timestamp, read_bool};
 
 use access::ClientAccess;
 use traces::{DeletionGuards, guard_name};
@@ -148,6 +148,12 @@ impl ServerSnapshot {
             snapshot.is_relocating = members::is_relocating(client).await;
         }
         Ok(snapshot)
+    }
+
+    /// The fields of a project, as the server has answered.
+    pub(crate) fn project_spec(&self, project: &ProjectName) -> Option<Spec> {
+        let answers = self.objects.get(&Project::key(project.as_str()))?;
+        answers.shared.as_object().cloned().map(Spec)
     }
 
     /// The member that answers.

@@ -121,7 +121,13 @@ projects: [{name: shop, config: {restricted: true, features.images: false}}, {na
   project: shop
   devices: {root: {type: disk, path: /, pool: data}, eth0: {type: nic, network: br0}}
 storage_volumes: [{name: v, project: shop, pool: data, delete: allow}]
-instances: [{name: tenant1, project: shop, image: tiny, state: running, delete: allow, files: {/a: {content: b}}}]",
+instances:
+- name: tenant1
+  project: shop
+  image: tiny
+  state: running
+  delete: allow
+  files: {/a: {content: b, delete: allow, on_change: [sh, -c, ': -phush']}}",
         );
         let tenant = |code, command: &str, parts: &[&str]| {
             fails(server, &format!("seedbed --remote tenant {command}"), code, parts)
@@ -141,7 +147,8 @@ instances: [{name: tenant1, project: shop, image: tiny, state: running, delete: 
             export.contains("tenant1") && !export.contains("storage_pools") && !export.contains("projects:"),
             "{export}"
         );
-        assert!(server.has("/1.0/profiles/seedbed-inventory?project=shop"));
+        let own = server.get("/1.0/profiles/seedbed-inventory?project=shop").to_string();
+        assert!(own.contains("sealed_commands") && !own.contains("hush"), "{own}");
         assert_eq!(server.get("/1.0/profiles/seedbed-inventory"), inventory);
         assert!(!server.seedbed(0, "export").contains("seedbed-"));
 

@@ -266,3 +266,20 @@ fn the_client_of_the_server_deletes_no_protected_instance_or_volume() {
         deletions.iter().for_each(|line| drop(server.sh(line)));
     });
 }
+
+#[test]
+fn a_volume_that_no_profile_can_guard_is_not_called_protected() {
+    with(|server| {
+        let site = |protect: bool| {
+            format!(
+                "{BASE}projects: [{{name: shop, config: {{features.profiles: false}}}}]
+storage_volumes: [{{name: orders, project: shop, pool: data, protect: {protect}}}]"
+            )
+        };
+        server.write("site.yaml", &site(true));
+        assert_has(&server.seedbed(1, "apply site.yaml"), &["cannot be protected", "features.profiles"]);
+        assert!(!server.has("/1.0/projects/shop"));
+        server.apply(&site(false), "");
+        assert_has(&server.seedbed(1, "protect storage-volume/shop:data/custom/orders"), &["cannot be protected"]);
+    });
+}

@@ -3,8 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use seedbed_api::PlanRequest;
-use seedbed_kinds::instance::service::files;
-use seedbed_model::{Change, Code, Finding, Key, printable, suggest};
+use seedbed_kinds::instance::service::{FILES, files};
+use seedbed_model::{Change, Code, FieldPath, Finding, Key, printable, suggest};
 use seedbed_plan::{Action, Plan, PlannedChange};
 
 use crate::planned::writes;
@@ -34,6 +34,7 @@ pub fn of_plan(plan: &Plan, request: &PlanRequest, inventory: &Inventory, snapsh
         }
     }
     warnings.extend(plan.changes.iter().flat_map(of_hidden_files));
+    warnings.extend(plan.changes.iter().flat_map(|change| of_unreadable_commands(change, inventory)));
     warnings.extend(of_released(plan, request, inventory));
     warnings
 }
@@ -49,6 +50,23 @@ fn of_hidden_files(change: &PlannedChange) -> Vec<Finding> {
         Some(Code::InvalidFile.warning(text).helping("declare the file in a directory that lasts, such as /usr/local"))
     };
     paths.filter_map(warning).collect()
+}
+
+/// The files that a change deletes, and whose `on_change` is encrypted with a key that this client lacks.
+fn of_unreadable_commands(change: &PlannedChange, inventory: &Inventory) -> Vec<Finding> {
+    let is_deleted = |path: &String| {
+        let permission = FieldPath::new(&[FILES, path, "delete"]);
+        change.fields.iter().any(|field| field.path == permission && field.after.is_none())
+    };
+    let warning = |path: String| {
+        let text = format!(
+            "{}: this client cannot read the `on_change` of {}, and does not run it",
+            change.key,
+            printable(&path)
+        );
+        Code::InvalidFile.warning(text).helping("apply on the machine that has the `history.key` of the last apply")
+    };
+    inventory.service(&change.stored_key()).sealed_commands.into_keys().filter(is_deleted).map(warning).collect()
 }
 
 /// A controller adopts the declared objects that have no owner.

@@ -10,3 +10,4 @@ pub mod parents;
 mod reached;
 pub mod renames;
 pub mod roots;
+pub mod volume_guards;

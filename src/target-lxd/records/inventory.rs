@@ -83,9 +83,6 @@ pub struct Inventory {
     /// This client's keys for the encrypted records.
     #[serde(skip)]
     pub keys: RecordKeys,
-    /// Whether only the clients of its own project can read it. They have no common key, and may run commands in its instances.
-    #[serde(skip)]
-    is_private: bool,
     /// Whether the stored text has commands as they are, or records under the key of a file, which the next write changes.
     #[serde(skip)]
     pub awaits_sealing: bool,
@@ -116,15 +113,14 @@ impl Inventory {
         })?;
         let salt = snapshot.info.fingerprint.clone();
         let keys = snapshot.keys.clone();
-        let is_private = snapshot.access.home().is_some_and(|home| !home.is_default());
-        let mut inventory = Self { salt, digest_key: keys.digest_key(), keys, is_private, ..read };
+        let mut inventory = Self { salt, digest_key: keys.digest_key(), keys, ..read };
         inventory.take_over_records();
         Ok(inventory)
     }
 
     /// Opens the commands, and puts the records that the key of a file has encrypted under that of the server.
     fn take_over_records(&mut self) {
-        self.awaits_sealing = !self.is_private && self.services.values().any(ServiceRecord::has_commands);
+        self.awaits_sealing = self.services.values().any(ServiceRecord::has_commands);
         self.services.values_mut().for_each(|record| record.open_commands(&self.keys));
         let running = self.journal.iter_mut().map(|journal| &mut journal.apply);
         for apply in self.history.iter_mut().chain(running) {
@@ -172,8 +168,7 @@ impl Inventory {
     }
 
     pub fn text(&self) -> String {
-        let keys = if self.is_private { &RecordKeys::default() } else { &self.keys };
-        let sealed = |(key, record): (&String, &ServiceRecord)| (key.clone(), record.sealed(keys));
+        let sealed = |(key, record): (&String, &ServiceRecord)| (key.clone(), record.sealed(&self.keys));
         let services: BTreeMap<String, ServiceRecord> = self.services.iter().map(sealed).collect_map();
         let has_commands = services.values().any(|record| !record.sealed_commands.is_empty());
         let is_plain = self.kept.is_empty() && self.trial.is_none() && !has_commands;

@@ -1,6 +1,7 @@
 //! Owners, protection, holds and the history. All of them are in the inventory, and only protection reaches the objects of users.
 
 use super::server::LxdTarget;
+use crate::checks::volume_guards;
 use crate::records::entry::InventoryEntry;
 use crate::records::history::PastApply;
 use crate::records::inventory::Inventory;
@@ -19,7 +20,11 @@ impl TargetOwnership for LxdTarget {
     fn manage<'a>(&'a self, request: &'a ManageRequest) -> TargetFuture<'a, ()> {
         Box::pin(self.change_inventory(move |inventory, snapshot| {
             for key in &request.keys {
-                let InventoryEntry { management, digests, .. } = inventory.entry(&stored_key(key, snapshot)?);
+                let key = stored_key(key, snapshot)?;
+                if request.protect == Some(true) {
+                    check_protectable(&key, snapshot)?;
+                }
+                let InventoryEntry { management, digests, .. } = inventory.entry(&key);
                 if let Some(source) = &request.source {
                     management.may_delete &= management.source == request.source || !prunes_strictly(digests.as_ref());
                     management.source = Some(source.clone()).filter(|name| !name.is_empty());
@@ -92,6 +97,13 @@ impl LxdTarget {
             refusal.map_or(Ok(()), |refusal| Err(TargetError::not_ready(refusal)))
         };
         self.link.locked(locked).await
+    }
+}
+
+fn check_protectable(key: &Key, snapshot: &ServerSnapshot) -> Result<(), TargetError> {
+    match volume_guards::obstacle(key, snapshot.project_spec(&key.project).as_ref()) {
+        Some(why) => Err(TargetError::invalid(format!("{why}; {}", volume_guards::REMEDY))),
+        None => Ok(()),
     }
 }
 

@@ -10,6 +10,7 @@ use serde_json::{Map, Value, json};
 use super::calls::{ApiCall, CallSubject, WriteRequest};
 use super::executor::execute;
 use super::requests::write;
+use crate::checks::volume_guards;
 use crate::link::ServerLink;
 use crate::mapping::{CONTENT_TYPE, FILESYSTEM};
 use crate::records::digests::whole_digest;
@@ -18,11 +19,9 @@ use crate::snapshot::ServerSnapshot;
 use crate::snapshot::traces::{GUARD_MARK, guard_name};
 use crate::{paths, records};
 use seedbed_client::ClientError;
-use seedbed_kinds::Resource as _;
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::data::DELETE_PROTECTION;
-use seedbed_kinds::project::Project;
-use seedbed_model::{Config, Key, ProjectName, read_bool};
+use seedbed_model::{Config, Key, ProjectName};
 use seedbed_plan::effective::is_instance;
 
 /// The calls that give a server the guards of an inventory, each with its object.
@@ -36,7 +35,8 @@ pub fn calls(inventory: &Inventory, snapshot: &ServerSnapshot) -> Vec<(Key, ApiC
         if guard.is_none() && !is_protected(key) || snapshot.is_on_unknown_member(&answers.shared) && is_instance(key) {
             continue;
         }
-        if let Some(volume) = VolumeName::of(key).filter(|_| has_own_profiles(&key.project, snapshot)) {
+        let has_profiles = || volume_guards::obstacle(key, snapshot.project_spec(&key.project).as_ref()).is_none();
+        if let Some(volume) = VolumeName::of(key).filter(|_| has_profiles()) {
             devices.entry(&key.project).or_default().insert(device_name(key), disk(volume, key, &answers.shared));
         } else if is_instance(key) && !is_protected(key) {
             calls.push((key.clone(), of_instance(key, false, snapshot)));
@@ -102,13 +102,6 @@ fn of_volumes(project: &ProjectName, devices: Map<String, Value>, snapshot: &Ser
 
 fn profile_key(project: &ProjectName, snapshot: &ServerSnapshot) -> Key {
     paths::profile(project, &guard_name(&snapshot.access.home().unwrap_or_default()))
-}
-
-/// The profiles of any other project are those of the default project, and name its volumes.
-fn has_own_profiles(project: &ProjectName, snapshot: &ServerSnapshot) -> bool {
-    let feature =
-        || snapshot.objects.get(&Project::key(project.as_str()))?.shared["config"]["features.profiles"].as_str();
-    project.is_default() || feature().and_then(read_bool) == Some(true)
 }
 
 /// A profile names the volumes of that name on all members.
