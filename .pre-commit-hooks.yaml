@@ -4,7 +4,7 @@
   name: validate manifests with seedbed
   description: Checks manifests against the schema and the rules, without any daemon. Builds the small program seedbed-lite with cargo.
   entry: seedbed-lite validate
-  args: [--or-path, .]
+  args: [.]
   language: python
   always_run: true
   pass_filenames: false
@@ -13,7 +13,7 @@
   name: validate manifests with the installed seedbed
   description: The same with the seedbed that is on the PATH.
   entry: seedbed validate
-  args: [--or-path, .]
+  args: [.]
   language: system
   always_run: true
   pass_filenames: false

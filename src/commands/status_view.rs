@@ -2,11 +2,9 @@
 
 pub mod copies;
 mod drift;
-mod merged;
 mod render;
 
 pub use drift::{add_uncompared, drift_lines, say_uncompared};
-pub use merged::{add_merged, merged_objects, warn_of_merged};
 pub use render::{COLUMNS_MAX, RenderStatus, share};
 pub use seedbed_status::{
     DisplayTime, Row, RowState, RowStates, Skew, State, StatusNotice, StatusView, rfc3339, spoken,

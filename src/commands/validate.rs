@@ -13,6 +13,7 @@ use crate::editing::fixable::FixableFindings;
 use crate::output::{Outputs, Rendered, ReportOption, append};
 use crate::overwrite;
 use crate::parallel;
+use crate::site::of_paths::NamedPaths;
 use crate::site::{self, LocalSites};
 use crate::total::{LeftOut, Total, trimmed};
 use seedbed_kinds::tables::dialect::Product;
@@ -36,9 +37,6 @@ pub struct ValidateArgs {
     /// Validate this site of .seedbed.yaml; PATH is then the directory of that file. Without any PATH, every site is validated
     #[arg(long, value_name = "NAME", conflicts_with_all = site::DECLARED_OPTIONS, conflicts_with_all = ["each", "dialect"])]
     site: Option<String>,
-    /// Validate this path if there is neither a PATH nor a .seedbed.yaml, for hooks that serve both kinds of repository
-    #[arg(long, value_name = "PATH")]
-    or_path: Option<String>,
     /// Validate each path as a set of its own: names and subnets are not compared between paths
     #[arg(long)]
     each: bool,
@@ -65,6 +63,9 @@ pub struct ValidateArgs {
     /// Append a summary in Markdown to FILE, such as "$GITHUB_STEP_SUMMARY"
     #[arg(long, value_name = "FILE")]
     summary: Option<PathBuf>,
+    /// Whether the PATH is the directory of the sites.
+    #[arg(skip)]
+    names_sites: bool,
 }
 
 /// The dialects by their names on the command line.
@@ -132,19 +133,16 @@ enum FailOn {
 }
 
 impl ValidateArgs {
-    /// The same arguments with `--or-path` as their PATH, where that option applies.
-    pub fn with_fallback(&self) -> Self {
-        match &self.or_path {
-            Some(path) if self.paths.is_empty() && self.site.is_none() && site::find_dir().is_none() => {
-                Self { paths: vec![path.clone()], ..self.clone() }
-            }
-            _ => self.clone(),
-        }
+    /// Replaces paths within sites by those sites.
+    pub async fn resolve_site(&mut self, screen: Screen) {
+        let has_own_options = !self.layers.is_empty() || self.each || self.dialect != DialectName::Auto;
+        let named = NamedPaths { paths: &mut self.paths, site: &mut self.site, has_own_options };
+        self.names_sites = named.resolve_offline(screen).await;
     }
 
     /// Whether they name sites, and no manifests.
     pub fn has_sites(&self) -> bool {
-        self.site.is_some() || self.paths.is_empty()
+        self.site.is_some() || self.paths.is_empty() || self.names_sites
     }
 
     /// Whether Seedbed applies the manifests, even if the server is an LXD or Incus.
@@ -178,7 +176,7 @@ impl ValidateArgs {
         if self.site.is_some() {
             return Ok(());
         }
-        if site::find_dir().is_none() {
+        if !self.names_sites && site::find_dir().is_none() {
             return Err(site::no_input());
         }
         if !self.layers.is_empty() || self.each || self.dialect != DialectName::Auto || has_server {
@@ -203,9 +201,6 @@ impl ValidateArgs {
 /// When there is nothing to read, or a report cannot be written.
 pub fn run(args: &ValidateArgs, screen: Screen) -> Result<Exit, Failure> {
     let mut validation = Validation::begin(args, screen)?;
-    if args.dialect == DialectName::Auto && site::find_dir().is_some() {
-        screen.say("note: with a PATH, the keys of any product pass. To check the products of the sites, leave it out");
-    }
     let options = Options { dialect: args.dialect.into(), only_findings: true, ..Options::default() };
     let renderer = validation.output.renderer();
     let adapt = |input: Input| if args.dialect == DialectName::Auto { input.for_any_product() } else { input };

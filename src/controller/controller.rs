@@ -1,4 +1,4 @@
-//! The life of one loop: it begins, holds the lease if it is a controller, and stops. Of all processes that watch one source,
+//! The life of one loop: it begins, holds the lease unless it runs once, and stops. Of all processes that watch one source,
 //! only the holder of its lease acts.
 
 use std::time::Duration;
@@ -39,12 +39,10 @@ pub async fn run(args: &WatchArgs, subject: &WatchSubject, board: &SourceBoard) 
         () = stop_signal(), if !args.once => return Ok(Exit::Done),
     };
     board.set_server(session);
-    let is_controller =
-        !args.once && !args.dry_run && (subject.site.is_some() || !session.can(Capability::StoresSources));
+    let is_controller = !args.once && !args.dry_run;
     // Only a controller knows the commit that was applied last, and is the only one that reports on it.
     if !is_controller && forge::is_configured(&subject.spec) {
-        return Err(Failure::usage("commit statuses need a controller")
-            .hint("leave out --once and --dry-run, and on a Seedbed cluster follow a site: --site NAME"));
+        return Err(Failure::usage("commit statuses need a controller").hint("leave out --once and --dry-run"));
     }
     let mut spec = subject.spec.clone();
     spec.heal = Some(is_controller);

@@ -19,6 +19,7 @@ use seedbed_api::ObjectsReply;
 use seedbed_commands::apply::as_source::{self, NamedSet, stored_source, take_set};
 use seedbed_commands::apply::{self, How};
 use seedbed_commands::session::{Session, holder};
+use seedbed_commands::site::of_paths::EnclosingSites;
 use seedbed_commands::site::{self, server};
 use seedbed_gitops::forge::{CommitGate, ForgeRoute};
 use seedbed_gitops::git::GitError;
@@ -84,7 +85,7 @@ pub struct WatchHost<'a> {
     named: NamedSet,
     /// When these settings are read again.
     source_due: Instant,
-    /// Whether a plan may name the source. Only a dry run of a site may lack it.
+    /// Whether a plan may name the source. Only a dry run may lack it.
     has_owner: bool,
     repository: Option<RepositoryCopy>,
     pub round: RunningRound,
@@ -145,15 +146,11 @@ impl<'a> WatchHost<'a> {
         })
     }
 
-    /// Reads the settings of `--source`, or sees to the source of a site. Returns whether the settings have changed.
+    /// Sees to its source, and reads the settings of `--source`. Returns whether those have changed.
     pub async fn read_source(&mut self) -> Result<bool, Failure> {
-        if self.subject.site.is_some() {
-            self.has_owner = self.provide_owner().await?;
-            return Ok(false);
-        }
-        let source = stored_source(&self.args.how, self.session).await;
         self.source_due = Instant::now() + self.args.interval();
-        let source = source?;
+        self.has_owner = self.provide_owner().await?;
+        let source = stored_source(&self.args.how, self.session).await?.filter(|source| !source.is_read_by_client());
         Ok(std::mem::replace(&mut self.named.source, source.clone()) != source)
     }
 
@@ -175,14 +172,9 @@ impl<'a> WatchHost<'a> {
 
     /// This process has got the lease.
     pub fn take_control(&mut self, orders: watch::Receiver<ControllerOrders>, hints: DriftHints<'a>) {
-        let mut stored = orders.borrow().stored.clone();
+        let stored = orders.borrow().stored.clone();
         self.board.resume(&stored.status);
-        // As released, a `watch` of paths tries a set again when it is restarted.
-        if self.subject.site.is_some() {
-            self.rolled_back = stored.trial.clone().map(|trial| (trial, stored.status.handled));
-        } else {
-            stored.tried = self.reports.borrow().as_ref().and_then(|report| report.tried.clone());
-        }
+        self.rolled_back = stored.trial.clone().map(|trial| (trial, stored.status.handled));
         let status = SourceStatus { findings: Vec::new(), ..stored.status };
         let status = taken_over(status, &holder(), self.now());
         self.orders = Some(orders);
@@ -201,11 +193,8 @@ impl<'a> WatchHost<'a> {
 
     /// The options of the command line, with the rules of a set.
     pub fn how(&self, rules: SetRules) -> How {
-        let is_owned = self.subject.site.is_some()
-            || self.args.how.source.is_some()
-            || !self.session.can(Capability::StoresSources);
         How {
-            source: (is_owned && self.has_owner).then(|| self.subject.name.clone()),
+            source: self.has_owner.then(|| self.subject.name.clone()),
             merge: rules.merge,
             prune: rules.prunes() && self.has_owner,
             max_deletes: rules.deletes_max.unwrap_or_default(),
@@ -250,6 +239,14 @@ impl<'a> WatchHost<'a> {
         Ok(())
     }
 
+    /// Why the paths in a commit are not applied, if they are only a part of its sites.
+    async fn part_of_site(&self, files: &SetFiles) -> Option<String> {
+        let is_unnamed = files.loader.is_commit && files.site.is_none() && self.args.how.source.is_none();
+        let checkout = files.loader.roots.top.as_deref().filter(|_| is_unnamed)?;
+        let sites = EnclosingSites::of_commit(checkout, &self.args.paths).await?;
+        Some(format!("{}: {}", sites.reason(), sites.remedy()))
+    }
+
     /// The signal for new orders.
     fn obey(&mut self) -> HostSignal {
         let Some(orders) = self.orders.as_ref().map(|orders| orders.borrow().clone()) else {
@@ -275,7 +272,7 @@ impl LoopHost for WatchHost<'_> {
 
     async fn signal(&mut self, retry: Option<Instant>) -> HostSignal {
         let retry = retry.filter(|due| Some(*due) != self.last_retry);
-        let has_stored_settings = self.args.how.source.is_some() && self.session.can(Capability::StoresSources);
+        let has_stored_settings = self.named.source.is_some();
         while self.ended.is_none() {
             tokio::select! {
                 biased;
@@ -331,7 +328,8 @@ impl LoopHost for WatchHost<'_> {
     }
 
     async fn admit(&mut self, files: &mut SetFiles, stamps: &mut FileStamps) -> Result<(), HostObjection> {
-        if let Some(why) = files.site.as_ref().and_then(|site| self.subject.other_server(site, self.session)) {
+        let other_server = files.site.as_ref().and_then(|site| self.subject.other_server(site, self.session));
+        if let Some(why) = other_server.or(self.part_of_site(files).await) {
             self.log.fail(&Failure::new(Exit::Failed, &why).untouched("The last applied set stays in force."));
             return Err(HostObjection { verdict: Verdict::Bad, message: why });
         }

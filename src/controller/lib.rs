@@ -1,12 +1,12 @@
 //! `seedbed watch`: runs the loop of `seedbed_gitops::round` in this process, for some paths or for sites.
 //!
-//! With a site, and always on an LXD or Incus, it is a *controller*: it repairs drift, holds a lease on the server, and stores
-//! its status there.
+//! It is a *controller*: it repairs drift, holds a lease on the server, and stores its status there.
 
 mod applying;
 mod board;
 mod clock;
 mod controller;
+mod copy_dir;
 mod drift_hints;
 mod host;
 mod listener;
@@ -40,11 +40,13 @@ use seedbed_commands::command::source::statuses::CommitStatusArgs;
 use seedbed_commands::duration;
 use seedbed_commands::session::Session;
 use seedbed_commands::site;
+use seedbed_commands::site::of_paths::NamedPaths;
 use seedbed_kinds::source::access::HOOK_SECRET;
 use seedbed_model::suggest;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::layers::LayerArgs;
+use seedbed_terminal::screen::Screen;
 use subject::WatchSubject;
 use webhook::{WatchWebhookArgs, WebhookSender};
 
@@ -124,6 +126,20 @@ fn absolute(path: &str) -> std::io::Result<PathBuf> {
 }
 
 impl WatchArgs {
+    /// Replaces paths within a site by that site.
+    ///
+    /// # Errors
+    /// When they are part of several sites, or the options contradict the site.
+    pub async fn resolve_site(&mut self, screen: Screen) -> Result<(), Failure> {
+        // The paths in a repository are checked with each commit.
+        if self.git.is_some() || self.all_sites {
+            return Ok(());
+        }
+        let has_own_options = !self.layers.is_empty() || self.how.has_rules_of_site();
+        let named = NamedPaths { paths: &mut self.paths, site: &mut self.site, has_own_options };
+        named.resolve_for_server(self.how.source.as_deref(), screen).await
+    }
+
     fn interval(&self) -> Duration {
         self.interval.max(INTERVAL_MIN)
     }

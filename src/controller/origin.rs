@@ -5,9 +5,9 @@ use std::path::{Component, Path};
 use std::sync::Arc;
 
 use futures_util::future::BoxFuture;
-use tempfile::TempDir;
 
 use super::WatchArgs;
+use super::copy_dir::CopyDir;
 use seedbed_commands::apply;
 use seedbed_commands::command::source::statuses::with_options;
 use seedbed_gitops::forge::{self, CommitGate};
@@ -108,10 +108,10 @@ fn signers(file: &Path) -> Result<String, Failure> {
     Ok(text)
 }
 
-/// The copy of a repository, in a temporary directory.
+/// The copy of a repository.
 pub struct RepositoryCopy {
     spec: Arc<SourceSpec>,
-    home: TempDir,
+    home: CopyDir,
 }
 
 impl RepositoryCopy {
@@ -121,7 +121,7 @@ impl RepositoryCopy {
             return Ok(None);
         }
         let home =
-            tempfile::tempdir().map_err(|cause| Failure::because("create a directory for the repository", &cause))?;
+            CopyDir::create().map_err(|cause| Failure::because("create a directory for the repository", &cause))?;
         Ok(Some(Self { spec: Arc::new(spec.clone()), home }))
     }
 

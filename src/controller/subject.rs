@@ -18,7 +18,7 @@ use seedbed_model::{HintReader, ServerOptions};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 
-/// The owner of what is applied to an LXD or Incus without `--source`. Holds and the choice of a controller need one.
+/// The owner of what is applied without a site or `--source`. Holds and the choice of a controller need one.
 const USUAL_SOURCE: &str = "watch";
 
 /// What one loop follows.

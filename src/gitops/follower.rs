@@ -35,7 +35,7 @@ pub enum FollowerEvent {
 impl Roots {
     /// Reads the roots, with a time limit.
     pub async fn scan(&self) -> Option<TreeRead> {
-        self.read(IgnoreScope::Root, GitLock::Respected).await.map(TreeRead::of)
+        self.read(IgnoreScope::Enclosing, GitLock::Respected).await.map(TreeRead::of)
     }
 
     pub(crate) async fn read(&self, scope: IgnoreScope, lock: GitLock) -> Option<Scanned> {
@@ -93,7 +93,7 @@ impl Follower {
     pub fn new(roots: Roots, timing: WatchTiming, known: Option<Digest>) -> Self {
         Self {
             roots,
-            scope: IgnoreScope::Root,
+            scope: IgnoreScope::Enclosing,
             may_have_writers: true,
             pending_read: None,
             reads_only_edits: false,

@@ -116,7 +116,7 @@ impl SetLoader {
             recipe: Recipe { overlays: paths.len() - 1, variables: spec.variables.clone() },
             // An empty path, and the parent of a bare name, must mean the working directory.
             roots: Roots { paths, top: Some(Path::new(".").join(top)) },
-            ignore_scope: IgnoreScope::Root,
+            ignore_scope: IgnoreScope::of_files(!spec.git.is_empty()),
             rules: SetRules::of_source(spec),
             is_commit: !spec.git.is_empty(),
         }

@@ -8,7 +8,7 @@ use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
 use seedbed_manifest::walk::resolve::{Resolved, resolve};
-use seedbed_manifest::walk::{FaultSubject, FileChoice, IGNORE_FILE, IgnoreFile, WalkRequest, walk};
+use seedbed_manifest::walk::{FaultSubject, IGNORE_FILE, WalkRequest, enclosing, walk};
 
 /// The paths that are read as one set.
 #[derive(Clone, Debug)]
@@ -23,11 +23,18 @@ pub struct Roots {
 /// Which ignore files hold for a root.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub enum IgnoreScope {
-    /// Those in it.
+    /// Those in it, and those in the [directories above it](enclosing::top_of).
     #[default]
-    Root,
-    /// Also those from [`Roots::top`] down to it, as for the layers of a site.
+    Enclosing,
+    /// Those from [`Roots::top`] down: in a fetched commit, and for the layers of a site.
     Top,
+}
+
+impl IgnoreScope {
+    /// That of directories which are named one by one. Nothing above a fetched commit belongs to it.
+    pub fn of_files(is_commit: bool) -> Self {
+        if is_commit { Self::Top } else { Self::Enclosing }
+    }
 }
 
 /// Why no tree could be read.
@@ -131,7 +138,7 @@ impl Root {
         let way = follow(path)?;
         let bound = match top {
             Some(top) => bound(top)?,
-            None if way.real.is_dir() => way.real.clone(),
+            None if way.real.is_dir() => enclosing::bound_of(&way.real).to_owned(),
             None => way.real.parent().unwrap_or(&way.real).to_owned(),
         };
         let leads_out = !way.real.starts_with(&bound);
@@ -176,14 +183,19 @@ impl Root {
         Ok(())
     }
 
-    /// `below_top` is the path of the directory below the top, if the ignore files above it hold for it.
+    /// `below_top` is the path of the directory below the top, if no ignore file above that holds for it.
     fn list(&mut self, real: &Path, below_top: Option<&Path>) -> Result<(), ScanError> {
         let written = below_top.map_or_else(|| real.to_owned(), |below| self.bound.join(below));
         let outer = match below_top {
-            Some(below) => self.outer_ignore_files(below)?,
-            None => Vec::new(),
+            Some(below) => enclosing::ignore_files(&self.bound, below),
+            None => enclosing::ignore_files_above(real),
         };
-        let found = walk(WalkRequest { real, written: &written, bound: &self.bound, outer, choice: FileChoice::Usual });
+        let outer = outer.map_err(|file| ScanError::of_ignore_file(&file.dir, &file.cause))?;
+        let above = below_top.iter().flat_map(|below| below.ancestors().skip(1));
+        self.dirs.extend(above.filter_map(|below| fs::canonicalize(self.bound.join(below)).ok()));
+        self.dirs.extend(outer.iter().filter_map(|file| file.real.parent().map(Path::to_owned)));
+        let outer_files: Vec<PathBuf> = outer.iter().map(|file| file.real.clone()).collect();
+        let found = walk(WalkRequest { real, written: &written, bound: &self.bound, outer });
         self.dirs.extend(found.dirs);
         if let Some(fault) = found.faults.into_iter().next() {
             let at: PathBuf = real.iter().chain(&fault.below).collect();
@@ -194,32 +206,13 @@ impl Root {
         }
         self.unread = found.unread;
         self.near_misses = found.near_misses;
-        for file in found.ignore_files {
+        for file in outer_files.into_iter().chain(found.ignore_files) {
             self.ignore_files.push(FileStamp::of(&file).map_err(|cause| ScanError::new(&file, cause))?);
         }
         for (below, file) in found.files {
             self.files.insert(below, FileStamp::of(&file).map_err(|cause| ScanError::new(&file, cause))?);
         }
         Ok(())
-    }
-
-    /// The ignore files from the top down to the parent of the directory `below` it.
-    fn outer_ignore_files(&mut self, below: &Path) -> Result<Vec<IgnoreFile>, ScanError> {
-        let mut files = Vec::new();
-        let mut dir = self.bound.clone();
-        for step in below {
-            self.dirs.extend(fs::canonicalize(&dir));
-            let failed = |cause: io::Error| ScanError::of_ignore_file(&dir, &cause);
-            if let Some(file) = IgnoreFile::read(&dir, &dir, &self.bound).map_err(failed)? {
-                if let Some(cause) = file.stray.clone().map(io::Error::other).or_else(|| file.pattern_error()) {
-                    return Err(failed(cause));
-                }
-                self.ignore_files.push(FileStamp::of(&file.real).map_err(failed)?);
-                files.push(file);
-            }
-            dir.push(step);
-        }
-        Ok(files)
     }
 }
 

@@ -31,7 +31,7 @@ fn roots(paths: &[PathBuf]) -> Roots {
 fn scan(roots: &[PathBuf], top: Option<&Path>) -> TreeRead {
     TreeRead::of(super::tree::scan(
         &Roots { paths: roots.to_vec(), top: top.map(Path::to_owned) },
-        IgnoreScope::Root,
+        IgnoreScope::Enclosing,
         GitLock::Respected,
     ))
 }

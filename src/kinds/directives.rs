@@ -21,6 +21,11 @@ pub const OWNERSHIP: &str = "ownership";
 /// The keys whose values are secret.
 pub const SECRETS: &str = "secrets";
 
+/// In the last declaration of the server: the keys that each file of a command has declared. No manifest has it.
+pub const DECLARED_IN: &str = "declared_in";
+/// In a last declaration: the paths of the values that only a merge has set. No manifest has it.
+pub const MERGED: &str = "merged";
+
 /// What new instances of one name are spread over: members or failure domains.
 pub const SPREAD: &str = "spread";
 /// The value of `spread` for failure domains.
@@ -57,9 +62,14 @@ pub fn has(key: &Key, directive: &str) -> bool {
     of(key.kind.as_str()).contains(&directive)
 }
 
+/// Whether a field of a last declaration says where its values have come from.
+pub fn is_provenance(field: &str) -> bool {
+    [DECLARED_IN, MERGED].contains(&field)
+}
+
 /// A spec without the directives of its kind.
 pub fn without(key: &Key, mut spec: Spec) -> Spec {
-    spec.0.retain(|field, _| !has(key, field));
+    spec.0.retain(|field, _| !has(key, field) && !is_provenance(field));
     spec
 }
 

@@ -2,6 +2,7 @@
 
 use crate::declared_object::DeclaredObject;
 use crate::registry::Spot;
+use crate::secrets;
 use seedbed_model::{Code, Finding};
 
 const KEYS: [&str; 4] = ["cloud-init.user-data", "cloud-init.vendor-data", "user.user-data", "user.vendor-data"];
@@ -9,6 +10,9 @@ const KEYS: [&str; 4] = ["cloud-init.user-data", "cloud-init.vendor-data", "user
 /// The first lines by which cloud-init recognises its formats, in lower case.
 const HEADERS: [&str; 8] =
     ["#cloud-", "#!", "#include", "#part-handler", "#upstart-job", "## template:", "content-type:", "mime-version:"];
+
+/// How the names of files with user data usually end.
+const ENDINGS: [&str; 7] = [".yaml", ".yml", ".cfg", ".init", ".sh", ".tpl", ".txt"];
 
 /// Frequent top-level keys of cloud-config.
 const MODULES: [&str; 18] = [
@@ -32,16 +36,29 @@ const MODULES: [&str; 18] = [
     "write_files",
 ];
 
-/// A warning for each such value of an instance or a profile.
+/// A finding for each such value of an instance or a profile.
 pub fn lint(object: &dyn DeclaredObject) -> Vec<Finding> {
-    let headless = object.spec().config_entries().filter(|(key, text)| KEYS.contains(key) && lacks_header(text));
-    let warning = |(key, _): (&str, &str)| {
+    let all = object.spec().config_entries().filter(|(key, _)| KEYS.contains(key));
+    all.filter_map(|(key, text)| Some(finding(key, text)?.at(object.place(&["config", key], Spot::Key)))).collect()
+}
+
+fn finding(key: &str, text: &str) -> Option<Finding> {
+    if names_file(text) {
+        let error =
+            Code::MissingCloudConfigHeader.error(format!("`{key}` names a file, and would be stored as that name"));
+        return Some(error.helping("write the text of the file as the value, or name its absolute path: file:/PATH"));
+    }
+    lacks_header(text).then(|| {
         Code::MissingCloudConfigHeader
             .warning(format!("`{key}` has keys of cloud-config, but not its header: cloud-init ignores it"))
-            .at(object.place(&["config", key], Spot::Key))
             .helping("make `#cloud-config` the first line of the value, indented like the others")
-    };
-    headless.map(warning).collect()
+    })
+}
+
+/// Whether a value is one word such as `file:web.init` or `web.yaml`.
+fn names_file(text: &str) -> bool {
+    let is_word = !text.trim().contains(char::is_whitespace) && !text.starts_with('#') && !secrets::is_reference(text);
+    is_word && (text.starts_with("file:") || ENDINGS.iter().any(|ending| text.trim().ends_with(ending)))
 }
 
 fn lacks_header(text: &str) -> bool {
@@ -53,6 +70,12 @@ fn lacks_header(text: &str) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn the_name_of_a_file_is_no_user_data() {
+        let verdicts = ["file:web.init", "web.yaml", "file:/etc/web.yaml", "#!/bin/setup.sh", "a b.sh"].map(names_file);
+        assert_eq!(verdicts, [true, true, false, false, false]);
+    }
 
     #[test]
     fn only_cloud_config_without_any_header_is_reported() {

@@ -11,6 +11,7 @@ use seedbed_commands::session::Session;
 use seedbed_commands::site::{LocalSites, server};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
+use seedbed_terminal::screen::Screen;
 
 /// One of these commands.
 #[derive(Subcommand, Debug)]
@@ -57,7 +58,8 @@ impl ManifestVerb {
     ///
     /// # Errors
     /// Those of the command.
-    pub async fn run(&self, session: &Session) -> Result<Exit, Failure> {
+    pub async fn run(mut self, session: &Session) -> Result<Exit, Failure> {
+        self.resolve_site(session.screen).await?;
         let Some((name, paths)) = self.site_on_its_server() else { return self.run_on(session).await };
         let sites = LocalSites::open(paths, session.screen).await?;
         let session = server::session_for(sites.site(name, session.screen)?, session)?;
@@ -65,6 +67,20 @@ impl ManifestVerb {
             server.declare();
         }
         self.run_on(&session).await.map(|exit| session.ended(exit))
+    }
+
+    /// A path within a site means that site.
+    async fn resolve_site(&mut self, screen: Screen) -> Result<(), Failure> {
+        match self {
+            Self::Validate(args) => args.resolve_site(screen).await,
+            Self::Render(args) => args.resolve_site(screen).await,
+            Self::Plan(args) => args.resolve_site(screen).await?,
+            Self::Apply(args) => args.resolve_site(screen).await?,
+            Self::Drift(args) => args.resolve_site(screen).await?,
+            Self::Watch(args) => args.resolve_site(screen).await?,
+            _ => {}
+        }
+        Ok(())
     }
 
     /// The site whose server the command talks to, and its paths. `watch` finds the servers of its sites itself.

@@ -49,17 +49,17 @@ fn main() -> ExitCode {
     );
     match matches.and_then(|matches| Ok((Global::of(&matches)?, LiteVerb::from_arg_matches(&matches)?))) {
         Ok((global, verb)) => {
-            global.run(tokio::runtime::Builder::new_current_thread(), async |session| run(&verb, session).await).into()
+            global.run(tokio::runtime::Builder::new_current_thread(), async |session| run(verb, session).await).into()
         }
         Err(refusal) => process::refuse(&refusal).into(),
     }
 }
 
-async fn run(verb: &LiteVerb, session: &Session) -> Result<Exit, Failure> {
+async fn run(verb: LiteVerb, session: &Session) -> Result<Exit, Failure> {
     match verb {
         LiteVerb::Manifests(verb) => verb.run(session).await,
-        LiteVerb::Explain(args) => explain::run(args, session.screen),
-        LiteVerb::Schema(args) => schema::run(args, session.screen),
+        LiteVerb::Explain(args) => explain::run(&args, session.screen),
+        LiteVerb::Schema(args) => schema::run(&args, session.screen),
         LiteVerb::Other(words) => {
             let word = words.first().map_or("", String::as_str);
             let hint = usage::command_hint(word).unwrap_or_else(|| {

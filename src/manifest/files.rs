@@ -4,12 +4,12 @@ use std::fs::{self, File};
 use std::io::{self, Read};
 use std::path::{Component, Path, PathBuf};
 
-use super::left_out_files::{near_misses, unlike_loops};
+use super::left_out_files::near_misses;
 use super::linked_dir::unread_directory;
 use super::loaded::InputLimits;
 use super::regular::{open_regular, open_regular_below, stray};
 use super::source::Source;
-use super::walk::{FaultSubject, FileChoice, IGNORE_FILE, IgnoreFile, WalkFault, WalkRequest, walk};
+use super::walk::{FaultSubject, IGNORE_FILE, WalkFault, WalkRequest, enclosing, walk};
 use super::yaml::encoding::decode;
 use seedbed_model::{Code, Finding, Place};
 
@@ -28,18 +28,11 @@ pub struct Sources {
 
 /// Reads paths: files, directories (recursively, every `.yaml` and `.yml`) and `-` for `stdin`.
 ///
-/// Directories are read depth first, with names in byte order. Hidden files are skipped, because editors and checkouts
-/// keep their own files there. Files that a `.seedbedignore` excludes are skipped, too; the ignore files of the working
-/// directory, of the directory itself and of its subdirectories apply. A file that is given as a path is always read.
+/// [`walk`] chooses the files of a directory. A file that is given as a path is always read.
 ///
-/// A link that leads out of its directory gives a finding, and so does a path inside a git checkout that leads out of
-/// the checkout. A committer could otherwise print any file of this machine.
+/// A link that leads out of its git checkout, or without one out of the named directory, gives a finding.
+/// A committer could otherwise print any file of this machine.
 pub fn read_paths(paths: &[String], stdin: Option<&[u8]>) -> Sources {
-    read_paths_from(Path::new("."), paths, stdin)
-}
-
-/// The same, with the ignore file of `working_dir` in place of that of the working directory.
-pub fn read_paths_from(working_dir: &Path, paths: &[String], stdin: Option<&[u8]>) -> Sources {
     let mut read = Sources::default();
     for path in paths {
         if read.is_too_large() {
@@ -48,7 +41,7 @@ pub fn read_paths_from(working_dir: &Path, paths: &[String], stdin: Option<&[u8]
         if path == Source::STDIN {
             read.take(Source::STDIN, stdin.unwrap_or_default().to_vec());
         } else if Path::new(path).is_dir() {
-            read_directory(path, working_dir, &mut read);
+            read_directory(path, &mut read);
         } else {
             read_file(Path::new(path), &mut read);
         }
@@ -56,7 +49,7 @@ pub fn read_paths_from(working_dir: &Path, paths: &[String], stdin: Option<&[u8]
     read
 }
 
-fn read_directory(path: &str, working_dir: &Path, into: &mut Sources) {
+fn read_directory(path: &str, into: &mut Sources) {
     if let Some(finding) = leaves_checkout(Path::new(path)) {
         into.unreadable(path, finding);
         return;
@@ -69,11 +62,15 @@ fn read_directory(path: &str, working_dir: &Path, into: &mut Sources) {
         }
     };
     let dir = Path::new(path);
-    let outer = Vec::from_iter(outer_ignore_file(working_dir, into));
-    let has_outer = !outer.is_empty();
-    let written = std::path::absolute(dir).unwrap_or_else(|_| root.clone());
-    let found =
-        walk(WalkRequest { real: &root, written: &written, bound: &root, outer, choice: FileChoice::OfPathArgument });
+    let outer = match enclosing::ignore_files_above(&root) {
+        Ok(files) => files,
+        Err(file) => {
+            into.has_unreadable = true;
+            return into.findings.push(unusable(&file.dir.join(IGNORE_FILE), &file.cause));
+        }
+    };
+    let bound = enclosing::bound_of(&root);
+    let found = walk(WalkRequest { real: &root, written: &root, bound, outer });
 
     for (below, why) in &found.unread {
         into.findings.push(unread_directory(&dir.join(below).to_string_lossy(), why));
@@ -91,36 +88,21 @@ fn read_directory(path: &str, working_dir: &Path, into: &mut Sources) {
         into.report(dir, fault);
     }
     into.findings.extend(near_misses(dir, &found.near_misses));
-    if found.may_be_unusual || has_outer {
-        into.findings.extend(unlike_loops(dir, &root, &found));
-    }
     for (below, real) in &found.files {
         if into.is_too_large() {
             break;
         }
-        read_opened(&dir.join(below), open_regular_below(&root, real), into);
+        read_opened(&dir.join(below), open_regular_below(bound, real), into);
     }
 }
 
-/// The ignore file of the working directory, which holds for every directory that a command names.
-fn outer_ignore_file(working_dir: &Path, into: &mut Sources) -> Option<IgnoreFile> {
-    let path = working_dir.join(IGNORE_FILE);
-    if !path.is_file() {
-        return None;
-    }
-    let real = fs::canonicalize(working_dir).ok()?;
-    let written = std::path::absolute(working_dir).ok()?;
-    match IgnoreFile::read(&real, &written, &real) {
-        Ok(file) => {
-            let fault = file.as_ref().and_then(IgnoreFile::quoted_pattern_error);
-            into.findings.extend(fault.map(|cause| unusable(&path, &cause)));
-            file
-        }
-        Err(cause) => {
-            into.findings.push(unusable(&path, &cause));
-            None
-        }
-    }
+/// The name of a file or directory that does not depend on the working directory, nor on where its checkout is. All pipes have one name.
+pub fn lasting_name(path: &str) -> String {
+    let is_lasting = path != Source::STDIN && !path.starts_with("/dev/") && !path.starts_with("/proc/");
+    let Some(absolute) = std::path::absolute(path).ok().filter(|_| is_lasting) else { return "/dev/stdin".to_owned() };
+    let absolute = without_parent_steps(&absolute);
+    let below = enclosing::checkout_of(&absolute).and_then(|top| absolute.strip_prefix(top).ok());
+    below.unwrap_or(&absolute).to_string_lossy().into_owned()
 }
 
 /// Resolves each `..` that follows a real directory: it is the user's own way out of a checkout, and no link.
@@ -162,7 +144,10 @@ impl Sources {
         let path = dir.join(&fault.below);
         let shown = path.to_string_lossy();
         let verb = match fault.subject {
-            FaultSubject::IgnoreFile => return self.findings.push(unusable(&path, &fault.cause)),
+            FaultSubject::IgnoreFile => {
+                self.has_unreadable = true;
+                return self.findings.push(unusable(&path, &fault.cause));
+            }
             FaultSubject::Directory => "list",
             FaultSubject::Link => "read",
         };
@@ -365,7 +350,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_that_loops_treat_otherwise_or_that_is_skipped_for_its_ending_gets_a_note() {
+    fn an_ignore_file_above_holds_and_a_file_that_is_skipped_for_its_ending_gets_a_note() {
         let room = tempfile::tempdir().expect("a directory");
         let top = room.path().canonicalize().expect("a real path");
         let manifest = r#"{"profiles": [{"name": "db"}]}"#;
@@ -377,13 +362,13 @@ mod tests {
         }
         fs::write(top.join("site/package.json"), r#"{"name": "other"}"#).expect("a file");
         fs::write(top.join(IGNORE_FILE), "\u{feff}site/drafts/\r\n").expect("a file");
-        let read = read_paths_from(&top, &[top.join("site").to_string_lossy().into_owned()], None);
+        let read = read_paths(&[top.join("site").to_string_lossy().into_owned()], None);
         let below = |path: &str| path.rsplit_once("/site/").expect("below the site").1.to_owned();
         let chosen: Vec<String> = read.sources.iter().map(|source| below(&source.path)).collect();
-        assert_eq!(chosen, ["old.tmp/a.yaml", "web.yaml"]);
+        assert_eq!(chosen, ["web.yaml"]);
         let named: Vec<String> =
             read.findings.iter().map(|note| below(&note.place.as_ref().expect("a place").file)).collect();
-        assert_eq!(named, ["b.YAML", "db.json", "drafts/idea.yaml", "old.tmp/a.yaml"]);
+        assert_eq!(named, ["b.YAML", "db.json"]);
         assert!(read.findings.iter().all(|note| note.severity == seedbed_model::Severity::Note));
     }
 

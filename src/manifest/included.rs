@@ -4,7 +4,7 @@
 
 use std::collections::BTreeMap;
 use std::fs;
-use std::os::unix::fs::MetadataExt as _;
+use std::os::unix::fs::{FileExt as _, MetadataExt as _};
 use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
@@ -21,6 +21,8 @@ use seedbed_kinds::secrets::{self, ENCRYPTED, FILES, SECRET};
 use seedbed_model::{Code, Desired, Finding, Spec, ciphertext, decode, printable, words};
 
 const ENCRYPTED_BYTES_MAX: usize = 256 << 10;
+/// How the file begins that stands for content which Git LFS has not fetched.
+const LFS_POINTER: &[u8] = b"version https://git-lfs.github.com/spec/";
 
 /// A value in a file that is encrypted with SOPS.
 #[derive(Clone, Debug, Deserialize, Serialize)]
@@ -218,6 +220,13 @@ impl IncludeScope {
         let mut roots = self.roots.iter().filter_map(|root| root.canonicalize().ok());
         let root = roots.find(|root| root.is_dir() && stray(root, &real).is_none()).ok_or_else(unknown)?;
         let file = open_regular_below(&root, &real).map_err(|cause| cause.to_string())?;
+        let mut head = [0; LFS_POINTER.len()];
+        if file.read_exact_at(&mut head, 0).is_ok() && head == *LFS_POINTER {
+            return Err(
+                "it is a pointer of Git LFS, and not the content: commit the file itself, or run `git lfs pull`"
+                    .to_owned(),
+            );
+        }
         Ok((file, real))
     }
 

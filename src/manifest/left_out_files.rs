@@ -1,11 +1,11 @@
-//! Notes on the files of a directory that a set lacks, although a user or another command may expect them in it.
+//! Notes on the files of a directory that a set lacks, although a user may expect them in it.
 
 use std::path::Path;
 
 use serde_json::Value;
 
 use crate::regular::{open_regular, read_at_most};
-use crate::walk::{FileChoice, IGNORE_FILE, WalkRequest, WalkedDirectory, walk};
+use crate::walk::IGNORE_FILE;
 use seedbed_model::{Code, Finding, Place, Severity, decode, printable, text_file};
 
 /// A larger JSON file is not examined.
@@ -41,35 +41,4 @@ fn is_like_a_manifest(path: &Path) -> bool {
     let Ok(document) = decode::text::<Value>(text) else { return false };
     let has_named_object = |section: &str| document[section][0]["name"].is_string();
     seedbed_kinds::all().iter().any(|kind| has_named_object(kind.words().section))
-}
-
-/// A note for each file on which a command with the PATH `dir` differs from sources and `watch`. `found` is what the command
-/// has listed in the real directory `real`.
-pub(crate) fn unlike_loops(dir: &Path, real: &Path, found: &WalkedDirectory) -> Vec<Finding> {
-    let usual = walk(WalkRequest { real, written: real, bound: real, outer: Vec::new(), choice: FileChoice::Usual });
-    let mut notes = Vec::new();
-    let mut add = |below: &Path, message: &dyn Fn(&str) -> String, help: &str| {
-        let path = dir.join(below);
-        let message = message(&printable(&path.to_string_lossy()));
-        notes.push(note(Code::UnlikeSource, &path, message).helping(help));
-    };
-    let is_new = |below: &Path| found.faults.iter().all(|fault| fault.below != below);
-    if let Some(fault) = usual.faults.iter().find(|fault| is_new(&fault.below)) {
-        let message = |path: &str| format!("sites, sources and `watch` cannot read `{path}`: {}", fault.cause);
-        add(&fault.below, &message, "correct or remove it");
-        return notes;
-    }
-    for below in usual.files.keys().filter(|below| !found.files.contains_key(*below)).take(NAMED_MAX) {
-        let message = |path: &str| {
-            format!(
-                "sources and `watch` read `{path}`: the {IGNORE_FILE} of the working directory does not hold for them"
-            )
-        };
-        add(below, &message, "list it in an ignore file beside it, or declare a site in .seedbed.yaml");
-    }
-    for below in found.files.keys().filter(|below| !usual.files.contains_key(*below)).take(NAMED_MAX) {
-        let message = |path: &str| format!("sites, sources and `watch` skip `{path}`: its path is hidden or temporary");
-        add(below, &message, "rename it, or list it in an ignore file");
-    }
-    notes
 }

@@ -39,8 +39,9 @@ pub mod walk;
 mod yaml;
 
 pub use dialect::Dialect;
-pub use files::{Sources, leaves_checkout, read_bounded, read_paths, read_paths_from};
+pub use files::{Sources, lasting_name, leaves_checkout, read_bounded, read_paths};
 pub use lint::codes;
+pub use lint::dialect::as_in_preseed;
 pub use lint::suppress::SuppressedFinding;
 pub use load::{load, load_layers, load_layers_with_progress, load_outlined};
 pub use loaded::{Counts, InputLimits, Loaded, Options};

@@ -11,7 +11,7 @@ use std::thread;
 use super::lint::dialect::{self, DialectUse};
 use super::lint::linter::{LintContext, LintResult, Linter, SetPart};
 use super::lint::suppress::Suppressions;
-use super::lint::values;
+use super::lint::{references, secret_variables, values};
 use super::loaded::{Counts, Loaded, Options};
 use super::outline::{self, DocumentRoles, FileOutlines, OmittedObjects};
 use super::report::findings::Findings;
@@ -314,6 +314,7 @@ impl<'s> Loader<'s> {
             index: &self.index,
             suppressions: &self.suppressions,
             options: self.options,
+            variables: self.variables,
             is_partial: !self.partial.is_empty(),
         }
     }
@@ -326,7 +327,7 @@ impl<'s> Loader<'s> {
     }
 
     fn finish(self, result: LintResult) -> Loaded {
-        let LintResult { schema_findings, cluster, findings: of_objects, mut desired, valid } = result;
+        let LintResult { schema_findings, cluster, findings: of_objects, mut desired, valid, server_keys } = result;
         crate::set::left_out::mark(&mut desired, self.sources);
         let mut findings = schema_findings;
         findings.extend(self.too_large());
@@ -337,10 +338,12 @@ impl<'s> Loader<'s> {
         let mut findings = in_order(dialect::adapt(findings, self.options.dialect), self.sources);
         // The instances of one `count` have the same findings.
         findings.dedup();
+        self.variables.into_iter().for_each(|variables| secret_variables::mask(&mut findings, variables));
         let allowed = self.suppressions.apply(&mut findings, &self.partial);
+        references::remove_repeated(&mut findings, self.sources);
         let counts =
             Counts { files: self.sources.len(), documents: self.documents, objects: self.index.objects.len(), valid };
-        Loaded { desired, cluster, findings: in_order(findings, self.sources), allowed, counts }
+        Loaded { desired, cluster, findings: in_order(findings, self.sources), allowed, counts, server_keys }
     }
 }
 

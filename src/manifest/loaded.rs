@@ -1,5 +1,7 @@
 //! The options and the result of [`load`](super::load).
 
+use std::collections::BTreeMap;
+
 use super::dialect::Dialect;
 use super::lint::suppress::SuppressedFinding;
 use super::set::cluster::DeclaredCluster;
@@ -18,6 +20,8 @@ pub struct Loaded {
     pub allowed: Vec<SuppressedFinding>,
     /// The amount of loaded data.
     pub counts: Counts,
+    /// The file that declares each key of the server.
+    pub server_keys: BTreeMap<String, String>,
 }
 
 /// The amount of loaded data.

@@ -1,6 +1,6 @@
 //! The desired state: what a set of manifests declares, after validation.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use schemars::JsonSchema;
 use serde::{Deserialize, Serialize};
@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use super::config::Config;
 use super::finding::Place;
 use super::key::Key;
-use super::management::Policy;
+use super::management::{Policy, SyncPolicy};
 use super::name::MemberName;
 use super::spec::Spec;
 
@@ -43,6 +43,9 @@ pub struct Declared {
     /// How it is managed.
     #[serde(default, skip_serializing_if = "Policy::is_default")]
     pub policy: Policy,
+    /// The keys of `config` that it neither sets nor unsets, such as the secrets that an export has left out.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub left_out: BTreeSet<String>,
     /// The place of the declaration.
     pub at: Place,
 }
@@ -89,6 +92,11 @@ impl Selection {
     /// Whether the selection covers the whole set.
     pub fn is_everything(&self) -> bool {
         self.targets.is_empty() && self.excludes.is_empty()
+    }
+
+    /// The policy for a plan of these objects. The others are declared nevertheless, so nothing has left the files.
+    pub fn narrow(&self, policy: SyncPolicy) -> SyncPolicy {
+        if self.is_everything() { policy } else { SyncPolicy { prune: None, is_whole: false, ..policy } }
     }
 }
 

@@ -47,7 +47,7 @@ pub use hint::{HintReader, LITE_COMMANDS, ServerOptions, ShellArgument, ShellWor
 pub use key::Key;
 pub use liveness::{LastSeen, Liveness, LivenessReport, MemberLiveness};
 pub use log_fault::LogFault;
-pub use management::{ApplyMode, Heal, Management, Policy, SyncPolicy};
+pub use management::{ApplyMode, Heal, Management, Policy, ReadFiles, SyncPolicy};
 pub use name::{KindName, MemberName, ProjectName, natural_order, some_members};
 pub use number::{Generation, Level, MemberId, Revision, Term, Timestamp, Version};
 pub use object::{Assignment, Object, Phase, Placement, PlacementPhase, PlacementPolicy, PriorObject};

@@ -1,6 +1,7 @@
 //! Management: which source owns an object, and what may be done with it automatically. It is stored with the object,
 //! because it outlives the file that declared it.
 
+use std::collections::BTreeMap;
 use std::fmt;
 
 use schemars::JsonSchema;
@@ -102,6 +103,22 @@ pub struct SyncPolicy {
     /// Whether a rollout that was paused after failures continues.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     pub resume: bool,
+    /// Whether the plan has all objects of its set. Only then has a section that it lacks left the files.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_whole: bool,
+    /// What a command without a source has read. A source declares all that it has, and needs none.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub files: Option<ReadFiles>,
+}
+
+/// The files of a command. A path is relative to the top of its checkout, so that it is the same on every machine, or else absolute.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
+#[serde(default)]
+pub struct ReadFiles {
+    /// The files and directories that it names.
+    pub paths: Vec<String>,
+    /// The file that declares each key of the server.
+    pub server_keys: BTreeMap<String, String>,
 }
 
 impl Policy {

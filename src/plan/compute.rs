@@ -9,7 +9,7 @@ use super::diff::object::change;
 use super::diff::outcome::DiffOutcome;
 use super::diff::projected::Projected;
 use super::diff::subject::{ObjectFinding, PlanFindings};
-use super::diff::takeovers;
+use super::diff::{server_keys, takeovers};
 use super::impact::liveness::offline;
 use super::open_apply::arrange::{arrange, resumed};
 use super::open_apply::turns;
@@ -131,6 +131,7 @@ fn with_returning(
     returning.iter().for_each(|it| state.insert(it.assumed(context)));
     let (state, hosts) = (state.state(), *hosts);
     let (mut wanted, mut findings) = (expand(desired, state, context.mode, hosts), PlanFindings::default());
+    findings.all.extend(server_keys::complete(&mut wanted, state, context));
     let successions = Successions::find(&input(desired, &wanted, state, context, hosts), state, &mut findings);
     successions.take_users_along(&mut wanted);
     let assumed = successions.assumed(&wanted);
@@ -174,7 +175,6 @@ fn with_returning(
     findings.all.extend(undone_files::mark(&input, *past, &mut changes));
     turns::arrange(&input, state, &mut changes, &mut findings);
     findings.all.extend(secrets::without_value(&wanted, &assumed));
-    findings.all.extend(secrets::kept(&input));
     findings.all.extend(crate::diff::placement::kept_addresses(&input));
     secrets::scrub(&mut findings.all, &mut refused, &wanted);
     let unchanged = unchanged.saturating_sub(if changes.len() > compared { count_added(&changes, &wanted) } else { 0 });

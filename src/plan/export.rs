@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use super::diff::merge::is_unset;
-use super::diff::placement::DeclaredConfigs;
+use super::diff::declared_configs::DeclaredConfigs;
+use super::diff::unset::is_unset;
 use crate::rules::start_order;
 use seedbed_kinds::follow_up::FollowUp;
 use seedbed_kinds::instance::service::AFTER;
@@ -169,6 +169,8 @@ fn remove_secrets(object: &Object, declared: &mut Declared) -> Vec<String> {
     if directives::has(&object.key, directives::SECRETS) {
         // Listed, they keep their values.
         secrets::mark(&mut declared.spec, hidden.clone());
+    } else {
+        declared.left_out.extend(hidden.iter().cloned());
     }
     hidden
 }

@@ -8,8 +8,8 @@ use serde::{Deserialize, Serialize};
 
 use super::change::FieldChange;
 use super::context::Mode;
+use super::diff::declared_configs::DeclaredConfigs;
 use super::diff::fields;
-use super::diff::placement::DeclaredConfigs;
 use seedbed_kinds::records::vacancy::Vacancy;
 use seedbed_kinds::server::TRUST_PASSWORD;
 use seedbed_kinds::{self as kinds, effective_key};

@@ -77,6 +77,7 @@ pub use context::{Context, Mode};
 pub use copies::{copies, further_copies};
 pub use diff::declared::{ComparedField, adopted, compared_fields};
 pub use diff::fields::OWNER;
+pub use diff::merged_values::is_declared;
 pub use diff::spelling::as_stored;
 pub use digest::seed_of;
 pub use drift::last_desired;

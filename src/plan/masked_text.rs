@@ -81,6 +81,20 @@ pub fn masked(lines: &[&str]) -> Vec<String> {
     lines.iter().map(mask).collect()
 }
 
+/// Whether a whole value may be secret, by its name or its form. Plans, exports, `render` and certificates for plans all ask this.
+/// Other values may have secret lines, which [`pair`] masks.
+pub fn may_be_secret(kind: &str, path: &str, text: &str) -> bool {
+    let variable = path.strip_prefix("config.").unwrap_or(path).strip_prefix("environment.");
+    let is_secret_variable = variable.is_some_and(|name| {
+        let name = name.to_ascii_lowercase();
+        let is_named = SECRET_WORDS.iter().any(|word| name.contains(word)) && !name.ends_with("authorized_keys");
+        // The user of a URL and the path of a webhook often are tokens.
+        let has_token = has_credentials(text) || text.contains("://") && text.contains("hook");
+        is_named || has_token || text.contains('\n')
+    });
+    is_secret_variable || seedbed_kinds::is_secret(kind, path) || has_inline_secret(text)
+}
+
 /// Whether a text has a URL with a user name, which a password may follow.
 pub fn has_credentials(text: &str) -> bool {
     text.split_once("://").is_some_and(|(_, rest)| rest.contains('@'))

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use super::diff::placement::DeclaredConfigs;
+use super::diff::declared_configs::DeclaredConfigs;
 use super::impact::liveness::offline;
 use seedbed_kinds as kinds;
 use seedbed_model::{

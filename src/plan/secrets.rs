@@ -7,13 +7,12 @@ use seedbed_kinds::secrets::{FILES, SecretValues, WITHHELD, is_encrypted, keep_s
 use serde_json::Value;
 
 use super::change::{FieldChange, PlannedChange};
-use super::context::{HostedBy, PlanInput, WantedObjects};
-use super::diff::merge::undeclared_secrets;
+use super::context::WantedObjects;
 use super::headline::some_of;
 use super::masked_text::MASK;
-use super::rules::ownership;
 use seedbed_kinds::directives::{self, SECRETS};
 use seedbed_kinds::instance::service::files::{self, DeclaredFile};
+use seedbed_kinds::tables::key_table::is_secret_key;
 use seedbed_kinds::{self as kinds, Problem};
 use seedbed_model::{ClusterState, Code, Config, Declared, Finding, Key, Object, Severity, Spec, suggest};
 
@@ -51,31 +50,24 @@ pub fn mask<'a>(fields: &mut [FieldChange], declarations: impl IntoIterator<Item
     fields.iter_mut().filter(|field| paths.contains(field.path.as_str())).for_each(FieldChange::mask);
 }
 
-/// A warning for each secret that has left its declaration and stays.
-pub fn kept(input: &PlanInput<'_>) -> Vec<Finding> {
-    let mut findings = Vec::new();
-    // On LXD and Incus, the secrets of instances and profiles are unset like other keys.
-    let may_list = |key: &Key| directives::has(key, SECRETS);
-    for (key, declared) in input.wanted.iter().filter(|(key, _)| input.hosts == HostedBy::Seedbed || !may_list(key)) {
-        let Some(stored) = input.state.get(key).filter(|it| !ownership::is_left_alone(declared, Some(it))) else {
-            continue;
-        };
-        if may_list(key) && seedbed_kinds::exclusive::is_exclusive(&declared.spec) {
-            continue;
+/// An error for each secret that would be replaced by the name of its variable: the command has been given no variables.
+/// Elsewhere in a text of several lines, `${NAME}` belongs to a script.
+pub fn forgotten_variables(declared: &Declared, stored: Option<&Object>) -> Vec<Problem> {
+    let Some((stored, last)) = stored.and_then(|stored| Some((stored, stored.applied.as_ref()?))) else {
+        return Vec::new();
+    };
+    let mut problems = Vec::new();
+    for name in marked(last).filter(|name| marked(&declared.spec).all(|listed| listed != *name)) {
+        let text_in = |spec: &Spec| take(&mut spec.clone(), name).and_then(|value| Some(value.as_str()?.to_owned()));
+        let Some((old, new)) = text_in(&stored.spec).zip(text_in(&declared.spec)) else { continue };
+        let mut variables = new.split("${").skip(1).filter_map(|rest| Some(rest.split_once('}')?.0));
+        if let Some(variable) = variables.find(|variable| is_secret_key(variable) && !old.contains(variable)) {
+            let text = format!("`{name}` would get the text `${{{variable}}}` in place of its secret");
+            let help = format!("give the variable its value; if the text is intended, list `{name}` under `secrets`");
+            problems.push(Problem::in_value(Code::VariablesDisabled, &["config", name], text).helping(help));
         }
-        let left = undeclared_secrets(stored, &declared.spec, ownership::mode(declared, input.context.mode));
-        let undone = input.undone.and_then(|all| all.get(key)).into_iter().flatten();
-        let is_rolled_back = |name: &str| undone.clone().any(|it| it.path() == format!("config.{name}"));
-        findings.extend(left.into_iter().filter(|(name, was_marked)| !was_marked && !is_rolled_back(name)).map(
-            |(name, _)| {
-                let text = format!("the secret `{name}` of {key} is no longer declared, and keeps its value");
-                let keep = if may_list(key) { "; to keep it, list it under `secrets`" } else { "" };
-                let text = format!("{text}; to remove it, write `{name}: \"\"`{keep}");
-                Code::AmbiguousInput.warning(text).at(declared.at.clone())
-            },
-        ));
     }
-    findings
+    problems
 }
 
 /// A warning for each key that is listed as secret, and has neither a declared nor a stored value.

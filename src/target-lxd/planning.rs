@@ -200,9 +200,10 @@ pub fn plan(
     findings.extend(refusals::impossible(desired, snapshot));
 
     // What is left out is declared nevertheless, so nothing is pruned.
-    let prune =
-        request.sync_policy.prune.filter(|_| request.selection.is_everything() && desired.objects.len() == declared);
-    let mut sync_policy = SyncPolicy { prune, ..request.sync_policy.clone() };
+    let mut sync_policy = request.selection.narrow(request.sync_policy.clone());
+    if desired.objects.len() < declared {
+        sync_policy = SyncPolicy { prune: None, is_whole: false, ..sync_policy };
+    }
     let (here, liveness) = (snapshot.here(), state::liveness(snapshot));
     let context = Context { here: &here, liveness: &liveness, mode, sync_policy: None };
     let mut left = Vec::new();
@@ -213,6 +214,8 @@ pub fn plan(
             if !postponed.remove(&plan, &mut selected.desired, &mut state, snapshot) {
                 break plan;
             }
+            sync_policy.is_whole &=
+                selected.desired.declares(&Key::server()) == request.desired.declares(&Key::server());
             if postponed.has_creation {
                 sync_policy.prune = None;
             }

@@ -105,7 +105,7 @@ pub fn apply_rules(input: &mut Input, info: &Info, product: Product) {
 fn replace_rules(input: &mut Input, mut refusals: Vec<Finding>, of_oldest: &[Finding], info: &Info, product: Product) {
     // A comment that allows a finding of the product is needed, although the default dialect has no such finding.
     input.loaded.findings.retain(|finding| finding.code != Code::UnusedSuppression || refusals.contains(finding));
-    // Only for LXD and Incus are the entries of `certificates` checked whole.
+    // The products take other types of certificates than Seedbed does.
     let is_of_certificate = |finding: &Finding| at(finding).is_some_and(|(_, it)| it.starts_with("/certificates/"));
     let is_rule = |finding: &Finding| Code::is_any(&finding.code, &PRODUCT_RULES) || is_of_certificate(finding);
     refusals.retain(|finding| {
@@ -192,10 +192,11 @@ fn is_about_preseed_files(finding: &Finding) -> bool {
     let is_field = |pointer: &str| {
         pointer.matches('/').count() <= 3 && pointer.strip_prefix("/config/").is_none_or(|key| key == KEEP_DELETED)
     };
-    Code::is_any(
-        &finding.code,
-        &[Code::MissingExtension, Code::ProductLacksSection, Code::ProductLacksField, Code::SeedbedOnly],
-    ) && at(finding).is_some_and(|(_, pointer)| is_field(pointer))
+    finding.code == Code::DeviceMergeConflict
+        || Code::is_any(
+            &finding.code,
+            &[Code::MissingExtension, Code::ProductLacksSection, Code::ProductLacksField, Code::SeedbedOnly],
+        ) && at(finding).is_some_and(|(_, pointer)| is_field(pointer))
 }
 
 /// Whether a finding is a rule of the product, and not about the meaning of the file.

@@ -11,6 +11,7 @@ use crate::moves::MoveTarget;
 use crate::records::inventory::declarations;
 use crate::references::kind_named_in;
 use crate::snapshot::access::CLUSTER_TARGET;
+use crate::snapshot::guest_files::PERMISSIONS;
 use crate::snapshot::{ServerSnapshot, is_on_all_members, users};
 use crate::{mapping, paths, records};
 use seedbed_host::RemoteImage;
@@ -18,6 +19,7 @@ use seedbed_kinds::bucket_key::BucketKey;
 use seedbed_kinds::certificate::{Certificate, is_for_plans};
 use seedbed_kinds::data::DELETE_PROTECTION;
 use seedbed_kinds::directives::IMAGE;
+use seedbed_kinds::instance::service::{FILES, files};
 use seedbed_kinds::instance::{Instance, OciImage, PowerState, power};
 use seedbed_kinds::network::Network;
 use seedbed_kinds::network_acl::{self, NetworkAcl};
@@ -25,7 +27,8 @@ use seedbed_kinds::profile::is_heritable;
 use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_kinds::{self as kinds, Resource as _};
 use seedbed_model::{
-    ClusterState, Code, Declared, Desired, Finding, FindingDetail, Key, MemberName, Object, Severity, read_bool, words,
+    ClusterState, Code, Declared, Desired, Finding, FindingDetail, Key, MemberName, Object, Severity, printable,
+    read_bool, words,
 };
 use seedbed_plan::{Action, FieldChange, Plan, PlannedChange, effective};
 use seedbed_target::TargetError;
@@ -50,6 +53,11 @@ pub fn impossible(desired: &Desired, snapshot: &ServerSnapshot) -> Vec<Finding> 
         for (field, extension) in needed_extensions(key, declared).filter(|(_, it)| !info.extensions.contains(*it)) {
             let finding = absent(&format!("{key}: this `{field}`"), extension, &[info.display_name()], Severity::Error);
             findings.push(finding.at(declared.place(&[field])));
+        }
+        for (path, _) in files::of(&declared.spec).iter().filter(|(_, file)| file.attributes().2 & !PERMISSIONS != 0) {
+            let text = format!("{key}: the API of {} sets no setuid, setgid or sticky bit", info.display_name());
+            let help = format!("declare the mode of {} without it", printable(path));
+            findings.push(Code::NotAppliedToLxd.error(text).at(declared.place(&[FILES, path, "mode"])).helping(help));
         }
         if key.kind.as_str() == Network::KIND && snapshot.interfaces.contains(&key.name) {
             let text = format!(

@@ -35,8 +35,6 @@ pub enum Capability {
     /// A source is an object with settings, which has to exist before it owns others, and which the entry of a rollback
     /// suspends. Without this, it is only the name of an owner, and its controller has the settings.
     StoresSources,
-    /// It finds the drift of values that were merged.
-    ComparesMergedValues,
     /// Finding its drift costs no more than listing its objects, so every status has it.
     ListsDriftWithStatus,
     /// It accepts the drift of one object, or puts it back, without a manifest.

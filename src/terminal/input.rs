@@ -1,6 +1,6 @@
 //! Manifests as the user names them: files, directories, `-`.
 
-use std::path::{Path, PathBuf};
+use std::path::PathBuf;
 
 use super::exit::Exit;
 use super::failure::Failure;
@@ -9,7 +9,7 @@ use super::screen::{Palette, Screen};
 use seedbed_manifest::included::{self, FileStamps, IncludeScope};
 use seedbed_manifest::{self as manifest, Dialect, Layers, Loaded, Options, Source, Sources, Variables};
 pub use seedbed_model::plural;
-use seedbed_model::{Code, Finding, Severity, ShellWords, Timestamp, suggest};
+use seedbed_model::{Code, Finding, ReadFiles, Severity, ShellWords, Timestamp, suggest};
 
 /// Manifests that were read, and what they declare.
 #[derive(Debug)]
@@ -33,6 +33,8 @@ pub struct Reading {
     has_unreadable: bool,
     /// Where the files are that the manifests name; `None` when the caller reads them.
     scope: Option<IncludeScope>,
+    /// The paths and overlays that were given to [`Input::gather`].
+    paths: Vec<String>,
     /// The files that the manifests have named to [`Input::gather`].
     pub included: Vec<PathBuf>,
 }
@@ -71,25 +73,11 @@ impl Input {
     /// # Errors
     /// When standard input cannot be read.
     pub fn gather(paths: &[String], layers: &LayerArgs, options: &Options) -> Result<Self, Failure> {
-        Self::gather_from(Path::new("."), paths, layers, options)
-    }
-
-    /// The same, with the ignore file of `working_dir` in place of that of the working directory.
-    ///
-    /// # Errors
-    /// When standard input cannot be read.
-    pub fn gather_from(
-        working_dir: &Path,
-        paths: &[String],
-        layers: &LayerArgs,
-        options: &Options,
-    ) -> Result<Self, Failure> {
         let stdin = if paths.iter().any(|path| path == Source::STDIN) { Some(read_stdin()?) } else { None };
-        let Sources { sources, mut findings, mut has_unreadable, .. } =
-            manifest::read_paths_from(working_dir, paths, stdin.as_deref());
+        let Sources { sources, mut findings, mut has_unreadable, .. } = manifest::read_paths(paths, stdin.as_deref());
         let mut all = vec![sources];
         for overlay in &layers.overlays {
-            let read = manifest::read_paths_from(working_dir, std::slice::from_ref(overlay), None);
+            let read = manifest::read_paths(std::slice::from_ref(overlay), None);
             findings.extend(read.findings);
             has_unreadable |= read.has_unreadable;
             all.push(read.sources);
@@ -100,8 +88,9 @@ impl Input {
         let mut loaded = manifest::load_layers(&Layers { layers: &all, variables: variables.as_ref() }, &options);
         loaded.findings.splice(0..0, findings);
         let scope = Some(IncludeScope::of_paths(paths.iter().chain(&layers.overlays)));
+        let paths = paths.iter().chain(&layers.overlays).cloned().collect();
         let layers = all.iter().map(Vec::len).collect();
-        let mut reading = Reading { layers, variables, has_unreadable, scope, included: Vec::new() };
+        let mut reading = Reading { layers, variables, has_unreadable, scope, paths, included: Vec::new() };
         reading.included = reading.include(&mut loaded);
         Ok(Self { sources: all.into_iter().flatten().collect(), loaded, reading })
     }
@@ -121,6 +110,15 @@ impl Input {
     /// The sources of all layers, without those that only have findings, such as the file of sites.
     pub fn layered_sources(&self) -> impl Iterator<Item = &Source> {
         self.sources.iter().take(self.reading.layers.iter().sum())
+    }
+
+    /// The files that were read, under names that other machines have for them too.
+    pub fn read_files(&self) -> ReadFiles {
+        let named = |(key, file): (&String, &String)| (key.clone(), manifest::lasting_name(file));
+        ReadFiles {
+            paths: self.reading.paths.iter().map(|path| manifest::lasting_name(path)).collect(),
+            server_keys: self.loaded.server_keys.iter().map(named).collect(),
+        }
     }
 
     /// A copy of the sources of each layer.

@@ -30,6 +30,7 @@ fn what_a_cluster_exports_plans_no_change_and_is_adopted_by_an_apply() {
         let node = &lab.nodes[0];
         node.run_ok(&["apply", "--yes", &site]);
         node.run_ok(&["profile", "create", "hand-made", "limits.cpu=2"]);
+        node.run_ok(&["config", "set", "core.trust_password=sekret"]);
         let text = node.run_ok(&["export"]);
         let own = format!("node2:\n      source: {source}\n");
         for wanted in [own.as_str(), "- name: hand-made\n", "description: \"010\"", "core.trust_password is a secret"] {

@@ -45,7 +45,7 @@ fn forming_a_cluster_keeps_the_addresses_of_clients_and_their_tokens_name_them()
 }
 
 #[test]
-fn certificates_are_trusted_only_with_the_flag() {
+fn a_preseed_and_an_apply_trust_certificates_and_a_source_does_not() {
     with(&["10.93.0.1"], |lab| {
         lab.start_imagined();
         let client = rcgen::generate_simple_self_signed(["laptop".to_owned()]).expect("a certificate");
@@ -59,16 +59,21 @@ fn certificates_are_trusted_only_with_the_flag() {
             )
         };
         let ask = "curl -sk --noproxy '*' --cert client.crt --key client.key https://10.93.0.1:8443/1.0";
-        let trusting = "seedbed init --preseed p.yaml --trust-certificates";
+        let trusting = "seedbed init --preseed p.yaml";
         write("client", "MIIB");
         lab.sh(1, trusting, &["not a certificate"]);
         write("server", &client.cert.pem());
         lab.sh(1, trusting, &["only when it joins"]);
         write("client", &client.cert.pem());
-        let twice = lab.sh(0, &"seedbed init --preseed p.yaml\n".repeat(2), &["SB112", "add --trust-certificates"]);
-        assert!(!twice.contains("Nothing to do"), "{twice}");
+        lab.sh(0, "seedbed source add site --path p.yaml --allow-raw", &[]);
+        lab.until("seedbed source show site | grep -q 'only certificates of the type'");
+        lab.sh(0, "seedbed source remove site; seedbed apply p.yaml --only 'config/*'", &[]);
         lab.sh(0, ask, &["\"untrusted\""]);
-        assert!(!lab.sh(0, trusting, &["(laptop) is trusted", "Applied"]).contains("SB112"));
+        lab.sh(0, "seedbed apply p.yaml", &["+ certificate/"]);
+        lab.sh(0, ask, &["\"trusted\""]);
+        lab.sh(0, "seedbed rollback", &[]);
+        lab.sh(0, ask, &["\"untrusted\""]);
+        lab.sh(0, trusting, &["(laptop) is trusted", "Applied"]);
         lab.sh(0, ask, &["\"trusted\""]);
         lab.sh(0, trusting, &["Nothing to do"]);
     });
@@ -89,5 +94,57 @@ fn a_preseed_can_add_a_key_to_a_stored_device_but_not_create_half_of_one() {
             *devices,
             json!({"logs": {"type": "disk", "source": "/var/log", "path": "/logs", "readonly": "true"}})
         );
+    });
+}
+
+#[test]
+fn the_password_of_a_list_admits_each_listed_member_and_nobody_else() {
+    with(&["10.93.0.1", "10.93.0.2", "10.93.0.3"], |lab| {
+        lab.start_imagined();
+        let list = |name: &str| {
+            let members = format!("node1: {{address: 10.93.0.1:8443}}, {name}");
+            let text = format!("cluster: {{enabled: true, cluster_password: hush-list, members: {{{members}}}}}");
+            lab.write("list.yaml", &text)
+        };
+        let listed = "node2: {address: 10.93.0.2:8443}";
+        let stranger = "node3: {address: 10.93.0.3:8443}";
+        lab.nodes[0].run_ok(&["init", "--preseed", &list(listed)]);
+        let client = rcgen::generate_simple_self_signed(["laptop".to_owned()]).expect("a certificate");
+        lab.write("client.crt", &client.cert.pem());
+        lab.write("client.key", &client.signing_key.serialize_pem());
+        let ask = r#"curl -sk --noproxy '*' --cert client.crt --key client.key https://10.93.0.1:8443/1.0/certificates \
+            -d '{"type": "client", "password": "hush-list"}'"#;
+        lab.sh(0, ask, &["403"]);
+        let refusal = |text: &str| {
+            let output = lab.nodes[2].run(&["init", "--preseed", &list(stranger)]);
+            let said = String::from_utf8_lossy(&output.stderr).into_owned();
+            assert!(!output.status.success() && said.contains(text), "{said}");
+        };
+        refusal("each listed member once");
+        lab.nodes[1].run_ok(&["init", "--preseed", &list(listed)]);
+        refusal("awaits no listed member");
+        lab.nodes[0].wait_members(2, "Online");
+    });
+}
+
+#[test]
+fn a_key_of_the_server_leaves_with_its_own_file_and_a_secret_with_its_key() {
+    with(&["10.93.0.1"], |lab| {
+        lab.start_imagined();
+        lab.sh(0, "mkdir site", &[]);
+        lab.write("site/a.yaml", "config: {core.trust_password: hush-long, storage.keep_deleted: 30d}");
+        lab.write("site/b.yaml", "config: {user.b: b}\nprofiles: [{name: web}]");
+        lab.sh(
+            0,
+            "seedbed apply site; seedbed apply site/b.yaml",
+            &["keeps `core.trust_password`, `storage.keep_deleted`"],
+        );
+        lab.sh(0, "seedbed export config >exported.yaml; seedbed plan exported.yaml", &[]);
+        lab.sh(0, "seedbed config show", &["core.trust_password", "30d"]);
+        lab.sh(0, "rm site/a.yaml; seedbed apply site --only profile/web; seedbed config show", &["30d"]);
+        lab.write("site/b.yaml", "profiles: [{name: web}]");
+        lab.sh(0, "seedbed apply site", &["~ config/server"]);
+        let left = lab.sh(0, "seedbed config show", &[]);
+        assert!(["password", "30d", "user.b"].iter().all(|text| !left.contains(text)), "{left}");
     });
 }

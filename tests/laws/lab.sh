@@ -8,7 +8,7 @@ reviewer() { seedbed --remote https://10.87.0.1:8443 --cluster-cert node1/cluste
 trust_reviewer() {
     openssl req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -subj /CN=pr -keyout pr.key -out pr.crt &&
         echo "certificates: [{name: pr, type: plan, certificate: '$(xargs <pr.crt)'}]" >reviewer.yaml &&
-        seedbed init --preseed reviewer.yaml --trust-certificates
+        seedbed init --preseed reviewer.yaml
 }
 certificate() { awk '{printf "%s\\n", $0}' node1/cluster.crt; }
 

@@ -2,7 +2,7 @@
 
 LAWS_QUICK := $(addprefix laws-quick-,members lxd incus)
 .PHONY: laws laws-members laws-remote laws-quick $(LAWS_QUICK)
-laws: laws-members laws-remote laws-commits laws-rollbacks
+laws: laws-members laws-remote laws-commits laws-rollbacks laws-defaults
 laws-quick: $(LAWS_QUICK)
 laws-members laws-remote $(LAWS_QUICK): test-program
 laws laws-members laws-remote: PACKAGES += age
@@ -39,6 +39,12 @@ laws-rollbacks: test-program lxd incus incus7
 	$(ROLLBACKS) --law rollbacks --seed $$(($(SEED) + 200)) --seeds 30 --commits 2 --members 3
 	$(ROLLBACKS) --law trials --seed $(SEED) --seeds 4
 
+# Secrets, and what leaves the files, with new seeds on each product.
+.PHONY: laws-defaults
+laws-defaults: test-program lxd incus incus7
+	$(ROLLBACKS) --law secrets --seed $(SEED) --seeds 16 --commits 4
+	$(ROLLBACKS) --law last-files --seed $(SEED) --seeds 16 --commits 3
+
 # Fixed seeds. Without root only the unit tests run, unless SEEDBED_REQUIRE_ROOT is set.
 LAWS_NEED_ROOT = [ "$$(id -u)" = 0 ] || [ -n "$$SEEDBED_REQUIRE_ROOT" ] || { echo "The laws were not checked: they need root."; exit; }
 laws-quick-members:
@@ -54,4 +60,6 @@ laws-quick-lxd: lxd
 
 laws-quick-incus: incus
 	@$(LAWS_NEED_ROOT); $(LAWS) --shrink 0 --host incus --seed 8 && $(COMMITS) --server incus --seed 1 --commits 8 && \
-	    $(COMMITS) --law rollbacks --server incus --seed 1 --commits 4
+	    $(COMMITS) --law rollbacks --server incus --seed 1 --commits 4 && \
+	    $(COMMITS) --law secrets --server incus --seed 1 --commits 2 && \
+	    $(COMMITS) --law last-files --server incus --seed 1 --seeds 2 --commits 1

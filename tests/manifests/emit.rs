@@ -151,7 +151,7 @@ fn object() -> impl Strategy<Value = (Key, Declared)> {
                 let policy = key.2;
                 let key = Key::in_project(kind.words().kind, &ProjectName::from(key.1), &key.0);
                 let members = if has_own { members } else { BTreeMap::new() };
-                let declared = Declared { spec, members, here, policy, at: Place::default() };
+                let declared = Declared { spec, members, here, policy, ..Declared::default() };
                 devices(kind.words().kind == "profile").prop_map(move |devices| {
                     let mut declared = declared.clone();
                     declared.spec.0.extend(devices.map(|devices| ("devices".to_owned(), devices)));

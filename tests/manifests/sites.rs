@@ -88,7 +88,8 @@ fn the_example_has_exactly_the_fields_of_the_schema_and_of_the_help() {
 #[test]
 fn the_dialect_follows_product_and_version() {
     for (lines, dialect) in [
-        ("prune: false", Dialect::Auto),
+        ("prune: false", Dialect::Seedbed),
+        ("remote: edge", Dialect::Auto),
         ("product: seedbed", Dialect::Seedbed),
         ("product: lxd", Dialect::Of(Product::Lxd)),
         ("product: lxd\nversion: 5.0", Dialect::Of(Product::Lxd50)),

@@ -14,7 +14,11 @@ use crate::world::{Lcg, World, declared};
 /// What a plan of the exported state would change; nothing but who owns it.
 pub fn pending(world: &mut World) -> Vec<String> {
     let exported = export(world.state());
-    let frame = EmitOptions { enabled: Some(true), ..EmitOptions::default() };
+    let mut frame = EmitOptions { enabled: Some(true), ..EmitOptions::default() };
+    for (key, secrets) in &exported.secrets {
+        let remarks = secrets.iter().map(|name| format!("{name}{}", manifest::SECRET_LEFT_OUT));
+        frame.comments.insert(key.clone(), remarks.collect());
+    }
     // Through the text, as a user has it.
     let text = emit(&exported.desired, &frame);
     let loaded = manifest::load(&[Source::new("export.yaml", text.clone())], &Options::default());

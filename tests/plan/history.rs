@@ -152,7 +152,10 @@ fn what_others_did_by_hand_since_is_named() {
     let mut world = World::with_members(1);
     let text = "profiles: [{name: h1, config: {limits.cpu: 1}}, {name: h2}, {name: h3}]";
     let last = apply(&mut world, text);
-    world.apply(&manifest("profiles: [{name: h1, config: {limits.cpu: 9}}]"), Mode::Merge);
+    let edit = manifest("profiles: [{name: h1, config: {limits.cpu: 9}}]");
+    let by_hand = Context { sync_policy: None, ..world.context(Mode::Merge) };
+    let edit = seedbed_plan::plan(&edit, world.state(), &by_hand, &mut Lcg(5)).expect("a plan");
+    world.commit(&edit.write("edit".to_owned(), Timestamp(8), "unix:0".to_owned()));
     let request = "by hand".to_owned();
     world.commit(&Command::Write(seedbed_model::Write {
         request,

@@ -410,13 +410,11 @@ fn a_member_keeps_its_listen_address_when_a_manifest_says_nothing_of_it() {
 }
 
 #[test]
-fn the_trust_password_is_only_unset_by_asking_for_it() {
+fn the_trust_password_is_unset_when_it_leaves_the_manifest() {
     let mut world = World::with_members(1);
     world.apply(&manifest("config: {core.trust_password: $argon2id$x, cluster.max_voters: 5}"), Mode::Declarative);
     world.apply(&manifest("config: {cluster.max_voters: 3}"), Mode::Declarative);
-    assert_eq!(world.config("config/server").value("core.trust_password"), Some("$argon2id$x"));
-    world.apply(&manifest("config: {core.trust_password: ''}"), Mode::Declarative);
-    assert_eq!(world.config("config/server"), Config::default());
+    assert_eq!(world.config("config/server"), Config::from([("cluster.max_voters", "3")]));
 }
 
 #[test]

@@ -72,7 +72,7 @@ def with_remote(program: str, verdict: Verdict, respelled: Preseed) -> Iterator[
 
 def on_member(program: str, verdict: Verdict, respelled: Preseed, may_lack: bool = False) -> Iterator[str]:
     """The faults of `init --preseed` on Seedbed's own daemon."""
-    text, init = text_of(verdict.preseed), [program, "init", "--preseed", "--trust-certificates"]
+    text, init = text_of(verdict.preseed), [program, "init", "--preseed"]
     with Machine(program, verdict.preseed) as machine:
         empty = stored.read(machine, text)
         if faults := list(failure(machine, init, text)):

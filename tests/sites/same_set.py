@@ -1,4 +1,4 @@
-"""python3 -m sites.same_set SEED [COUNT]: every command and every loop sees the same set, or names the difference.
+"""python3 -m sites.same_set SEED [COUNT]: every command and every loop sees the same set.
 
 Each way gets a drawn repository and an empty server with a simulated host. The generator says what the site declares.
 """
@@ -100,6 +100,7 @@ def check_ways_with_site(trial):
     ways = [
         [["apply", "--site", SITE]],
         [["watch", "--site", SITE, "--once"]],
+        *([[["apply", trial.repository.layers[-1]]]] if len(trial.repository.layers) > 1 else []),
         [["watch", "--site", SITE, "--once", "--git", trial.url]],
         [["source", "add", "--site", SITE, "--path", "."], sync],
         [["source", "add", "--site", SITE, "--git", trial.url], sync],
@@ -117,26 +118,27 @@ def check_ways_with_site(trial):
 
 
 def check_ways_without_site(trial):
-    """They keep their released choice of files. `validate` names each file on which a command differs from a loop."""
+    """The same layers and variables as arguments. Beside the file of sites, a layer alone is never applied."""
     options = trial.repository.options()
     with trial.server() as server:
-        trial.seedbed("watch", *options, "--once", "--git", trial.url, below="..")
-        of_loop = stored(server)
-    for name, value in trial.repository.profiles.items():
-        trial.same(f"watch, for {name},", of_loop.get(name), value)
-    validation = trial.seedbed("validate", *options, codes=(0, 1))
-    said = validation.stdout + validation.stderr
+        trial.seedbed("apply", *options, codes=(0, 64))
+        assert stored(server) in ({}, trial.repository.profiles), f"seed {trial.seed}: a layer is applied alone"
+    trial.run([*GIT, "rm", ".seedbed.yaml"])
+    trial.run([*GIT, "commit", "-m", "no sites"])
+    validation = trial.seedbed("validate", *options)
     for path in trial.repository.files.values():
-        assert not path.endswith(".json") or path in said, f"seed {trial.seed}: {path} is skipped silently"
-    if validation.returncode == 1:
-        assert "it is a link that leads out" in said, f"seed {trial.seed}: {said}"
-        return
-    with trial.server() as server:
-        trial.seedbed("apply", *options)
-        of_command = stored(server)
-    for name in of_loop.keys() ^ of_command.keys():
-        assert trial.repository.files[name] in said, f"seed {trial.seed}: {name} differs silently:\n{said}"
+        is_named = path in validation.stdout + validation.stderr
+        assert is_named or not path.endswith(".json"), f"seed {trial.seed}: {path} is skipped silently"
     trial.seedbed("plan", *options, "--base", "HEAD")
+    ways = [
+        (["apply", *options], "."),
+        (["watch", *options, "--once"], "."),
+        (["watch", *options, "--once", "--git", trial.url], ".."),
+    ]
+    for words, below in ways:
+        with trial.server() as server:
+            trial.seedbed(*words, below=below)
+            trial.same(words, stored(server), trial.repository.profiles)
 
 
 def main():
@@ -146,7 +148,7 @@ def main():
             trial = Trial(seed, Path(room))
             for check in (check_commands, check_ways_with_site, check_ways_without_site):
                 check(trial)
-    print(f"{count} repositories from seed {first}: every way has the same set, or names the difference")
+    print(f"{count} repositories from seed {first}: every way has the same set")
 
 
 if __name__ == "__main__":

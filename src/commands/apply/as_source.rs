@@ -1,6 +1,5 @@
 //! Gives the [`SetLoader`] what a command line names, so that a command reads the same set as its source.
 
-use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use super::invocation::How;
@@ -14,7 +13,7 @@ use seedbed_gitops::{
 use seedbed_kinds::secrets::WITHHELD;
 use seedbed_kinds::source::{SourceLayers, SourceSpec};
 use seedbed_manifest::included::check_encrypted;
-use seedbed_manifest::{self as manifest, IGNORE_FILE, Loaded, Source, Variables};
+use seedbed_manifest::{self as manifest, Loaded, Source, Variables};
 use seedbed_model::{Code, Finding, Severity, suggest};
 use seedbed_target::Capability;
 use seedbed_terminal::exit::Exit;
@@ -97,7 +96,7 @@ impl NamedSet {
         SetLoader {
             roots,
             recipe: Recipe { overlays, variables },
-            ignore_scope: IgnoreScope::Root,
+            ignore_scope: IgnoreScope::of_files(checkout.is_some()),
             rules: SetRules::default(),
             is_commit: checkout.is_some(),
         }
@@ -140,26 +139,7 @@ impl NamedSet {
         if self.source.as_ref().is_some_and(|it| !it.git.is_empty()) {
             leave_out_submodules(&mut tree, &loader.roots.paths);
         }
-        let warning = Path::new(IGNORE_FILE).is_file().then(|| self.ignored_here(&mut tree, loader)).flatten();
-        Ok((tree, warning.into_iter().chain(loader.skipped_files()).collect()))
-    }
-
-    /// Only commands know the ignore file of the working directory. It holds unless the cluster has the source.
-    fn ignored_here(&self, tree: &mut Tree, loader: &SetLoader) -> Option<Finding> {
-        let paths: Vec<String> = loader.roots.paths.iter().map(|it| it.to_string_lossy().into_owned()).collect();
-        let read = manifest::read_paths(&paths, None);
-        let unreadable =
-            read.findings.iter().filter(|it| it.is_error()).filter_map(|it| Some(&it.place.as_ref()?.file));
-        let listed: BTreeSet<&String> = read.sources.iter().map(|it| &it.path).chain(unreadable).collect();
-        let is_listed = |file: &RawSource| listed.contains(&file.path) || file.unread_directory().is_some();
-        let first = &tree.roots.iter().flatten().find(|file| !is_listed(file))?.path;
-        let text = format!(
-            "sources and `watch` read `{first}`: the {IGNORE_FILE} of the working directory does not hold for them"
-        );
-        if self.source.is_none() {
-            tree.roots.iter_mut().for_each(|files| files.retain(is_listed));
-        }
-        Some(Code::UnlikeSource.warning(text).helping(format!("list it in a {IGNORE_FILE} beside it")))
+        Ok((tree, loader.skipped_files()))
     }
 }
 

@@ -12,7 +12,7 @@ use seedbed_gitops::site::SiteRoot;
 use seedbed_gitops::{reference_notes, withhold_references};
 use seedbed_kinds::source::DELETES_MAX;
 use seedbed_manifest::{Source, Variables, locate_with_variables};
-use seedbed_model::{Canary, Desired, Finding, Revision, Selection, SyncPolicy};
+use seedbed_model::{Canary, Desired, Finding, ReadFiles, Revision, Selection, SyncPolicy};
 use seedbed_plan::Plan;
 use seedbed_target::SecretsInPlan;
 use seedbed_target::TargetError;
@@ -52,6 +52,11 @@ pub struct How {
 }
 
 impl How {
+    /// Whether it has a rule that a site declares for itself.
+    pub fn has_rules_of_site(&self) -> bool {
+        self.source.is_some() || self.merge || self.prune
+    }
+
     /// The owner of the applied objects, and what it may do to others.
     pub fn sync_policy(&self) -> SyncPolicy {
         SyncPolicy {
@@ -61,6 +66,8 @@ impl How {
             heal: None,
             canary: self.canary.clone().map(|waves| Canary { waves, max_failures: self.max_failures }),
             resume: self.resume,
+            is_whole: false,
+            files: None,
         }
     }
 }
@@ -116,7 +123,8 @@ pub struct Invocation {
 impl Invocation {
     /// Applies a desired state; the paths are the title.
     pub fn new(desired: Desired, sources: Vec<Source>, paths: &[String], how: &How) -> Self {
-        let (title, selection, sync_policy) = (paths.join(" "), Selection::default(), how.sync_policy());
+        let (title, selection) = (paths.join(" "), Selection::default());
+        let sync_policy = SyncPolicy { is_whole: true, ..how.sync_policy() };
         Self {
             desired,
             sources,
@@ -135,6 +143,13 @@ impl Invocation {
             site_root: None,
             variables: None,
         }
+    }
+
+    /// Notes which files a command without a source has read, so that the keys of other files stay on the server.
+    #[must_use]
+    pub fn with_files(mut self, files: ReadFiles) -> Self {
+        self.sync_policy.files = (self.sync_policy.source.is_none() && !files.paths.is_empty()).then_some(files);
+        self
     }
 
     /// Replaces the references by their secrets. With a certificate of the type `plan`, none is read.

@@ -12,8 +12,7 @@ use seedbed_target_lxd::info::Info;
 
 /// The findings for the parts that are not among the objects of a set, and that no plan therefore sees.
 pub async fn findings(loaded: &Loaded, session: &Session) -> Vec<Finding> {
-    let mut findings: Vec<Finding> = loaded.findings.iter().filter_map(of_certificates).collect();
-    let Some(section) = &loaded.cluster else { return findings };
+    let Some(section) = &loaded.cluster else { return Vec::new() };
     let how = match session.can(Capability::FormsFromManifests) {
         true => "to form or join a cluster, give each of `cluster.members` a `remote`",
         false => "to form or join a cluster, run there: seedbed init --preseed FILE",
@@ -21,14 +20,7 @@ pub async fn findings(loaded: &Loaded, session: &Session) -> Vec<Finding> {
     // The plan reports a server that does not answer.
     let why = members(session).await.and_then(|members| difference(section, &loaded.desired, &members, how));
     let text = why.map(|why| format!("the `cluster:` section is not applied: {why}"));
-    findings.extend(text.map(|text| Code::NotInForce.warning(text).at(section.at.clone())));
-    findings
-}
-
-fn of_certificates(finding: &Finding) -> Option<Finding> {
-    let place = finding.place.clone().filter(|it| it.pointer.starts_with("/certificates"))?;
-    let is_skipped = finding.code == Code::UnsupportedSection;
-    is_skipped.then(|| Code::NotInForce.warning(finding.message.clone()).at(place))
+    text.map(|text| Code::NotInForce.warning(text).at(section.at.clone())).into_iter().collect()
 }
 
 /// The members of the target; none if it is standalone.

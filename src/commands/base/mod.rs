@@ -89,7 +89,10 @@ impl BaseArgs {
         if let Some(dialect) = self.other_product() {
             match self.dialect.and_then(DialectName::remote_product) {
                 Some(product) => apply_product_rules(input, product),
-                None => drop(input.read_as(dialect)),
+                None => {
+                    let unknown_keys = input.read_as(dialect).into_iter().filter(|it| it.code == Code::ProductLacksKey);
+                    input.loaded.findings.extend(unknown_keys.map(|it| Finding { severity: Severity::Warning, ..it }));
+                }
             }
             without_remotes(input);
             input.loaded.findings.retain(|finding| !dialect.leaves_out(finding.code));
@@ -127,9 +130,7 @@ impl BaseArgs {
     fn load(&self, base: &OpenedBase<'_>, (paths, layers): (&[String], &LayerArgs)) -> Result<EarlierSet, Failure> {
         let revision = base.revision.as_ref();
         let (paths, layers, mut notes) = earlier_inputs(base.name, revision, (paths, layers))?;
-        // The ignore file of the working directory has to be that of the revision, and to match the paths of its copy.
-        let working_dir = revision.and_then(CheckedOutRevision::working_dir).unwrap_or_else(|| ".".into());
-        let mut input = Input::gather_from(&working_dir, &paths, &layers, &Options::default())?;
+        let mut input = Input::gather(&paths, &layers, &Options::default())?;
         if input.is_nothing() && revision.is_none() {
             return Err(nothing(&paths, &input.loaded.findings));
         }

@@ -66,11 +66,6 @@ impl CheckedOutRevision {
         Ok(Some(self.copy.path().join(below)).filter(|earlier| earlier.symlink_metadata().is_ok()))
     }
 
-    /// Where the copy has the working directory; `None` if that is outside of the work tree.
-    pub fn working_dir(&self) -> Option<PathBuf> {
-        Some(self.copy.path().join(self.relative(Path::new("."))?))
-    }
-
     /// Links within the work tree are not followed, because the revision may have other ones.
     fn relative(&self, path: &Path) -> Option<PathBuf> {
         let real = path.canonicalize().ok()?.strip_prefix(&self.root).ok()?.to_owned();

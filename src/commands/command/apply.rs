@@ -13,10 +13,11 @@ use crate::apply::remote_plan::{self, RemotePlan};
 use crate::apply::{self, ApplySelection, How, Invocation, RollbackArgs, saved};
 use crate::duration;
 use crate::session::{Session, failure};
+use crate::site::of_paths::NamedPaths;
 use crate::site::{self, LocalSites, server};
 use seedbed_kinds::data::DataId;
 use seedbed_kinds::records::history::checked_reason;
-use seedbed_model::{Code, Revision, suggest};
+use seedbed_model::{Code, Revision};
 use seedbed_plan::{Action, Plan, PlannedChange, Summary, some_of};
 use seedbed_target::{Capability, OpenTrials};
 use seedbed_terminal::exit::Exit;
@@ -150,12 +151,6 @@ pub async fn run(args: &ApplyArgs, session: &Session) -> Result<Exit, Failure> {
         done = with_rest(done, invocation, args, session).await?;
     }
     let exit = apply::report(&done, session)?;
-    if args.how.merge && !session.can(Capability::ComparesMergedValues) {
-        screen.say(&format!(
-            "note: `drift` and `status` do not compare merged values. To find a changed one: {}",
-            suggest!("plan PATH --merge")
-        ));
-    }
     match done.confirm_until {
         Some(until) => confirm::ask(until, !args.commit.yes, exit, session).await,
         None => Ok(exit),
@@ -206,6 +201,16 @@ async fn with_rest(first: Done, invocation: &Invocation, args: &ApplyArgs, sessi
 }
 
 impl ApplyArgs {
+    /// Replaces paths within a site by that site.
+    ///
+    /// # Errors
+    /// When they are part of several sites, or the options contradict the site.
+    pub async fn resolve_site(&mut self, screen: Screen) -> Result<(), Failure> {
+        let has_own_options = !self.layers.is_empty() || self.how.has_rules_of_site();
+        let named = NamedPaths { paths: &mut self.paths, site: &mut self.site, has_own_options };
+        named.resolve_for_server(self.how.source.as_deref(), screen).await
+    }
+
     /// The arguments of `apply --revision`.
     pub(super) fn back_to(revision: u64, commit: CommitArgs) -> Self {
         Self { revision: Some(revision), commit, ..Self::default() }
@@ -260,7 +265,8 @@ impl ApplyArgs {
             input.check_prunable()?;
         }
         let not_in_force = apply::not_in_force::findings(&input.loaded, session).await;
-        let plain = Invocation::new(input.loaded.desired, input.sources, title, how);
+        let files = input.read_files();
+        let plain = Invocation::new(input.loaded.desired, input.sources, title, how).with_files(files);
         Invocation { not_in_force, variables: input.reading.variables, ..plain }.of(&self.part).resolved(session).await
     }
 

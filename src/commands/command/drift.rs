@@ -8,8 +8,9 @@ mod write;
 use clap::Args;
 
 use crate::session::{Session, failure};
+use crate::site::of_paths::NamedPaths;
 use crate::site::{self, LocalSites, server};
-use crate::status_view::{DisplayTime, add_merged, add_uncompared, merged_objects, say_uncompared, warn_of_merged};
+use crate::status_view::{DisplayTime, add_uncompared, say_uncompared};
 use expect::Expectations;
 use seedbed_api::{DriftReport, DriftRequest, DriftResolution, paths};
 use seedbed_model::{Key, ShellWords, suggest};
@@ -48,6 +49,18 @@ pub struct DriftArgs {
     write: WriteArgs,
 }
 
+impl DriftArgs {
+    /// Replaces paths within a site by that site.
+    ///
+    /// # Errors
+    /// When they are part of several sites, or the options contradict the site.
+    pub async fn resolve_site(&mut self, screen: Screen) -> Result<(), Failure> {
+        let named =
+            NamedPaths { paths: &mut self.paths, site: &mut self.site, has_own_options: !self.layers.is_empty() };
+        named.resolve_for_server(None, screen).await
+    }
+}
+
 /// The manifests of the command.
 struct DeclaredSet {
     input: Input,
@@ -57,26 +70,7 @@ struct DeclaredSet {
     target: Option<TargetLayer>,
 }
 
-/// What may have drifted unseen.
-struct Uncompared {
-    /// Only on an LXD or Incus.
-    secrets: Vec<UncomparedSecret>,
-    /// Only on a Seedbed cluster.
-    objects: Vec<Key>,
-}
-
-impl Uncompared {
-    /// The end of the sentence "No drift".
-    fn reservation(&self) -> String {
-        match (self.secrets.len(), self.objects.len()) {
-            (0, 0) => String::new(),
-            (0, objects) => format!(", except perhaps in {}", plural(objects, "object")),
-            (secrets, _) => format!(", except perhaps in {}", plural(secrets, "secret")),
-        }
-    }
-}
-
-/// Shows drift. There is an exit code for drift, and one for members without an answer.
+/// Shows drift. There is an exit code for drift, and one for what could not be compared.
 ///
 /// # Errors
 /// Findings in the manifest, a file of expectations that cannot be read, or an error of the daemon.
@@ -96,35 +90,28 @@ pub async fn run(args: &DriftArgs, session: &Session) -> Result<Exit, Failure> {
     let desired = set.as_ref().map(|set| set.input.loaded.desired.clone());
     let request = DriftRequest { desired, source: args.source.clone() };
     let ServerDrift { mut report, uncompared_secrets } = session.target().drift(&request).await.map_err(failure)?;
-    let uncompared = Uncompared { secrets: uncompared_secrets, objects: uncompared_objects(&request, session).await? };
-    say_uncompared(&uncompared.secrets, session.screen);
-    warn_of_merged(&uncompared.objects, session.screen);
+    say_uncompared(&uncompared_secrets, session.screen);
     let messages = expectations.mark(&mut report.drift, DisplayTime::here().day());
     if let Some((set, target)) = set.as_ref().and_then(|set| Some((set, set.target.as_ref()?))) {
         messages.iter().for_each(|line| session.screen.say(line));
         return write::run(&args.write, (set, target), &report, session).await;
     }
-    show(&report, &uncompared, session.screen)?;
+    show(&report, &uncompared_secrets, session.screen)?;
     if !session.screen.format.is_for_programs() {
-        summarize(&report, &uncompared, set.is_some(), session.screen);
+        summarize(&report, &uncompared_secrets, set.is_some(), session.screen);
     }
     messages.iter().for_each(|line| session.screen.say(line));
-    let lacks_secrets = uncompared.secrets.iter().any(|secret| secret.reason.can_be_corrected());
-    Ok(match (report.unexpected().next(), report.unknown.is_empty() && !lacks_secrets) {
+    let lacks_secrets = uncompared_secrets.iter().any(|secret| secret.reason.can_be_corrected());
+    Ok(match (report.unexpected().next(), is_complete(&report) && !lacks_secrets) {
         (Some(_), _) => Exit::Changes,
         (None, false) => Exit::NotConverged,
         (None, true) => Exit::Done,
     })
 }
 
-/// The objects whose merged values would change unseen.
-async fn uncompared_objects(request: &DriftRequest, session: &Session) -> Result<Vec<Key>, Failure> {
-    if session.can(Capability::ComparesMergedValues) {
-        return Ok(Vec::new());
-    }
-    let keys: Vec<Key> = request.desired.iter().flat_map(|desired| desired.objects.keys().cloned()).collect();
-    let reply = session.target().read(&keys).await.map_err(failure)?;
-    Ok(merged_objects(request, &reply))
+/// Whether everything was compared.
+fn is_complete(report: &DriftReport) -> bool {
+    report.unknown.is_empty() && report.pending.is_empty()
 }
 
 /// What the manifests of the command declare, if it names any.
@@ -162,10 +149,9 @@ async fn resolve(path: &str, key: &Key, outcome: &str, session: &Session) -> Res
     Ok(Exit::Done)
 }
 
-fn show(report: &DriftReport, uncompared: &Uncompared, screen: Screen) -> Result<(), Failure> {
+fn show(report: &DriftReport, uncompared: &[UncomparedSecret], screen: Screen) -> Result<(), Failure> {
     let mut value = serde_json::to_value(report).map_err(|cause| Failure::because("write the report", &cause))?;
-    add_uncompared(&uncompared.secrets, &mut value);
-    add_merged(&uncompared.objects, &mut value);
+    add_uncompared(uncompared, &mut value);
     if report.drift.is_empty() && !screen.format.is_for_programs() && screen.list.is_none() {
         return Ok(());
     }
@@ -188,7 +174,7 @@ fn show(report: &DriftReport, uncompared: &Uncompared, screen: Screen) -> Result
 fn say_unsettled(report: &DriftReport, screen: Screen) {
     for item in &report.pending {
         let on = item.member.as_ref().map(|member| format!(" on {member}")).unwrap_or_default();
-        screen.say(&format!("{}{on} has not converged, which does not count as drift: {}", item.key, item.why));
+        screen.say(&format!("{}{on} is not compared: {}", item.key, item.why));
     }
     for unknown in &report.unknown {
         if unknown.is_of_object() {
@@ -200,7 +186,7 @@ fn say_unsettled(report: &DriftReport, screen: Screen) {
     }
 }
 
-fn summarize(report: &DriftReport, uncompared: &Uncompared, has_manifests: bool, screen: Screen) {
+fn summarize(report: &DriftReport, uncompared: &[UncomparedSecret], has_manifests: bool, screen: Screen) {
     say_unsettled(report, screen);
     let mut declared = report.drift.iter().filter_map(|item| item.declared.as_deref());
     if !has_manifests && declared.any(|value| value.starts_with("sha256:")) {
@@ -213,10 +199,14 @@ fn summarize(report: &DriftReport, uncompared: &Uncompared, has_manifests: bool,
     let objects = report.objects().len();
     let known = if expected > 0 { format!(", {expected} expected") } else { String::new() };
     screen.say(&match objects {
-        0 if !report.unknown.is_empty() => {
+        0 if !is_complete(report) => {
             format!("Drift is unknown at revision {}{known}: not everything could be compared", report.revision)
         }
-        0 => format!("No drift at revision {}{known}{}", report.revision, uncompared.reservation()),
+        0 if uncompared.is_empty() => format!("No drift at revision {}{known}", report.revision),
+        0 => {
+            let secrets = plural(uncompared.len(), "secret");
+            format!("No drift at revision {}{known}, except perhaps in {secrets}", report.revision)
+        }
         _ => format!(
             "{} drifted at revision {}{known}. Nothing was changed.",
             plural(objects, "object"),

@@ -63,7 +63,6 @@ pub async fn run(args: &ExportArgs, session: &Session) -> Result<Exit, Failure> 
     let unfinished = if session.lxd().is_some() { unfinished(&reply) } else { Vec::new() };
     let owners = owners(&reply);
     let trusted = certificates(&reply, &choices);
-    let indispensable = passwords::indispensable(&reply);
     let mut export = exported(reply);
     export.desired.objects.extend(trusted);
     let is_chosen = |key: &Key| choices.is_empty() || choices.iter().any(|choice| choice.names(key));
@@ -106,7 +105,7 @@ pub async fn run(args: &ExportArgs, session: &Session) -> Result<Exit, Failure> 
         remarks.push((key, "its creation was not finished: remove `apply: ignore` to finish it".to_owned()));
     }
     let exit = if is_complete { Exit::Done } else { Exit::NotConverged };
-    let withheld = if args.show_secrets { Vec::new() } else { passwords::leave_out(&mut export, &indispensable)? };
+    let withheld = if args.show_secrets { Vec::new() } else { passwords::leave_out(&mut export) };
     let mut frame = frame(&export, choices.is_empty() && args.project.is_none());
     for (key, remark) in remarks.into_iter().filter(|(key, _)| export.desired.objects.contains_key(key)) {
         frame.comments.entry(key).or_default().push(remark);

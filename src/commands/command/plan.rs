@@ -2,7 +2,7 @@
 
 mod sites;
 
-use std::path::PathBuf;
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use clap::Args;
@@ -11,16 +11,17 @@ use crate::apply::{self, markdown, remote_plan, saved};
 use crate::base::BaseArgs;
 use crate::output::append;
 use crate::session::Session;
+use crate::site::of_paths::NamedPaths;
 use crate::{duration, overwrite, site};
 use seedbed_gitops::site::SiteRoot;
-use seedbed_model::{Finding, Severity};
+use seedbed_model::{Finding, ReadFiles, Severity};
 use seedbed_plan::{Action, Plan};
 use seedbed_target::Capability;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::input::Input;
 use seedbed_terminal::layers::LayerArgs;
-use seedbed_terminal::screen::{Format, Table};
+use seedbed_terminal::screen::{Format, Screen, Table};
 
 /// The arguments of `seedbed plan`.
 #[derive(Args, Debug)]
@@ -47,6 +48,9 @@ pub struct PlanArgs {
     layers: LayerArgs,
     #[command(flatten)]
     base: BaseArgs,
+    /// Whether the PATH is the directory of the sites.
+    #[arg(skip)]
+    names_sites: bool,
 }
 
 /// How to save a plan for a later apply.
@@ -70,13 +74,28 @@ impl Keep {
 }
 
 impl PlanArgs {
+    /// Replaces paths within a site by that site.
+    ///
+    /// # Errors
+    /// When they are part of several sites, or the options contradict the site.
+    pub async fn resolve_site(&mut self, screen: Screen) -> Result<(), Failure> {
+        let is_other_base = self.base.base.as_ref().is_some_and(|base| Path::new(base).exists());
+        let has_own_options = self.has_declared_options() || self.base.has_dialect() || is_other_base;
+        let named = NamedPaths { paths: &mut self.paths, site: &mut self.site, has_own_options };
+        match self.base.base {
+            Some(_) => self.names_sites = named.resolve_offline(screen).await,
+            None => named.resolve_for_server(self.how.source.as_deref(), screen).await?,
+        }
+        Ok(())
+    }
+
     /// The site whose server the plan is for, and the paths.
     pub fn site_on_its_server(&self) -> Option<(&str, &[String])> {
         if self.base.base.is_some() { None } else { Some((self.site.as_deref()?, &self.paths)) }
     }
 
     fn has_declared_options(&self) -> bool {
-        !self.layers.is_empty() || self.how.source.is_some() || self.how.merge || self.how.prune
+        !self.layers.is_empty() || self.how.has_rules_of_site()
     }
 
     /// The files to write, each with its option.
@@ -103,7 +122,7 @@ pub async fn run(args: &PlanArgs, session: &Session) -> Result<Exit, Failure> {
     {
         return Err(Failure::usage("--out and --summary name the same file").hint("give each its own file"));
     }
-    if args.site.is_some() || args.paths.is_empty() {
+    if args.site.is_some() || args.paths.is_empty() || args.names_sites {
         return sites::run(args, session).await;
     }
     let inputs: Vec<String> = args.paths.iter().chain(&args.base.base).cloned().collect();
@@ -178,7 +197,9 @@ impl PlanSubject {
     }
 
     fn invocation(&self, args: &PlanArgs, input: Input, not_in_force: Vec<Finding>) -> apply::Invocation {
-        let invocation = apply::Invocation::new(input.loaded.desired, input.sources, &self.title, &self.how);
+        let files = if args.base.base.is_some() { ReadFiles::default() } else { input.read_files() };
+        let invocation =
+            apply::Invocation::new(input.loaded.desired, input.sources, &self.title, &self.how).with_files(files);
         apply::Invocation {
             rollback: args.rollback.time(),
             not_in_force,

@@ -1,6 +1,5 @@
 //! `seedbed status`: shows the status of every object on every member.
 
-use std::collections::BTreeSet;
 use std::io::IsTerminal;
 use std::time::Duration;
 
@@ -13,10 +12,9 @@ use serde_json::{Value, json};
 use crate::session::{Session, failure};
 use crate::status_view::copies::DataCopies;
 use crate::status_view::{
-    DisplayTime, RenderStatus as _, RowState, RowStates, StatusView, add_merged, add_uncompared, drift_lines,
-    merged_objects, say_uncompared, warn_of_merged,
+    DisplayTime, RenderStatus as _, RowState, RowStates, StatusView, add_uncompared, drift_lines, say_uncompared,
 };
-use seedbed_api::{DriftItem, DriftRequest, ObjectsReply};
+use seedbed_api::{DriftItem, ObjectsReply};
 use seedbed_model::{Key, suggest};
 use seedbed_target::{Capability, ManualChanges, ProblemList, UncomparedSecret};
 use seedbed_terminal::exit::Exit;
@@ -58,8 +56,6 @@ struct FoundDrift {
     items: Vec<DriftItem>,
     /// The secrets whose change would go unseen.
     uncompared_secrets: Vec<UncomparedSecret>,
-    /// The objects of a Seedbed cluster whose merged values would change unseen.
-    merged: Vec<Key>,
 }
 
 /// Shows the status.
@@ -100,7 +96,7 @@ pub async fn once(keys: &[Key], session: &Session) -> Result<Exit, Failure> {
         }
     }
     let copies = DataCopies::of(if keys.is_empty() { &reply.objects } else { &[] }, session).await;
-    let drift = drift(&reply, &view, keys, session).await?;
+    let drift = drift(&view, keys, session).await?;
     let total = view.rows.len();
     report(&Snapshot { states: states(&reply, &drift), view, total, drift, copies }, session).await
 }
@@ -124,7 +120,7 @@ async fn only_problems(session: &Session) -> Result<Exit, Failure> {
     let mut view = with_steps(&reply, &[], session).await;
     let total = total.unwrap_or_default().max(view.rows.len());
     let drift = match session.can(Capability::ListsDriftWithStatus) {
-        true => drift(&reply, &view, &[], session).await?,
+        true => drift(&view, &[], session).await?,
         false => FoundDrift::default(),
     };
     let states = states(&reply, &drift);
@@ -166,41 +162,19 @@ fn states(reply: &ObjectsReply, drift: &FoundDrift) -> RowStates {
 
 /// The drift of these objects, or of all.
 /// Says what could not be compared.
-async fn drift(
-    reply: &ObjectsReply,
-    view: &StatusView,
-    keys: &[Key],
-    session: &Session,
-) -> Result<FoundDrift, Failure> {
+async fn drift(view: &StatusView, keys: &[Key], session: &Session) -> Result<FoundDrift, Failure> {
     if view.outdated.is_some() {
         return Ok(FoundDrift::default());
     }
     let ManualChanges { items, notes, uncompared_secrets } =
         session.target().manual_changes().await.map_err(failure)?;
     notes.iter().for_each(|note| session.screen.say(&format!("note: {note}")));
-    let mut found = FoundDrift { items, uncompared_secrets, merged: Vec::new() };
-    if !session.can(Capability::ComparesMergedValues) {
-        found.merged = merged(reply, keys, session).await?;
-    }
+    let mut found = FoundDrift { items, uncompared_secrets };
     let is_selected = |key: &Key| keys.is_empty() || keys.contains(key) || keys.contains(&key.unlocated());
     found.items.retain(|item| is_selected(&item.key));
     found.uncompared_secrets.retain(|secret| is_selected(&secret.key));
     say_uncompared(&found.uncompared_secrets, session.screen);
-    found.merged.retain(is_selected);
-    warn_of_merged(&found.merged, session.screen);
     Ok(found)
-}
-
-/// The objects of a Seedbed cluster with merged values. The reply for some keys lacks the sources that own them.
-async fn merged(reply: &ObjectsReply, keys: &[Key], session: &Session) -> Result<Vec<Key>, Failure> {
-    let owners = reply.objects.iter().filter_map(|object| object.management.source.as_deref());
-    let sources: BTreeSet<Key> = owners.map(SourceKind::key).collect();
-    if keys.is_empty() || sources.is_empty() {
-        return Ok(merged_objects(&DriftRequest::default(), reply));
-    }
-    let with_sources: Vec<Key> = keys.iter().cloned().chain(sources).collect();
-    let reply = session.target().read(&with_sources).await.map_err(failure)?;
-    Ok(merged_objects(&DriftRequest::default(), &reply))
 }
 
 fn as_value(view: &StatusView, drift: &FoundDrift, display_time: &DisplayTime, session: &Session) -> Value {
@@ -209,7 +183,6 @@ fn as_value(view: &StatusView, drift: &FoundDrift, display_time: &DisplayTime, s
         value["drift"] = json!(drift.items);
     }
     add_uncompared(&drift.uncompared_secrets, &mut value);
-    add_merged(&drift.merged, &mut value);
     value
 }
 
@@ -290,7 +263,7 @@ async fn watch(keys: &[Key], session: &Session) -> Result<Exit, Failure> {
     let mut view = with_steps(&reply, keys, session).await;
     loop {
         let screen = session.screen;
-        let drift = drift(&reply, &view, keys, session).await?;
+        let drift = drift(&view, keys, session).await?;
         let states = states(&reply, &drift);
         if is_terminal {
             screen.clear()?;

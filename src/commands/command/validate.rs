@@ -8,6 +8,7 @@ use crate::validate;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::input::Input;
+use seedbed_terminal::screen::Screen;
 
 /// The arguments of `seedbed validate`.
 #[derive(Args, Debug)]
@@ -18,6 +19,13 @@ pub struct ValidateAgainstArgs {
     against: Against,
 }
 
+impl ValidateAgainstArgs {
+    /// Replaces paths within sites by those sites.
+    pub async fn resolve_site(&mut self, screen: Screen) {
+        self.files.resolve_site(screen).await;
+    }
+}
+
 /// Validates, and prints every finding.
 ///
 /// # Errors
@@ -26,7 +34,6 @@ pub async fn run(
     ValidateAgainstArgs { files, against }: &ValidateAgainstArgs,
     session: &Session,
 ) -> Result<Exit, Failure> {
-    let files = &files.with_fallback();
     let of_fixes = validate::fixing::run(files, against.place(session).is_some(), session.screen).await?;
     Ok(Exit::worst([check(files, against, session).await?, of_fixes]))
 }

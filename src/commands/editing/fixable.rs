@@ -1,7 +1,7 @@
 //! The findings of a validation that `--fix` would correct, for its summary and for SARIF. Pure.
 
 use super::diff::has_secret;
-use super::fix::agreed_fixes;
+use super::fix::{SameFiles, agreed_fixes};
 use seedbed_manifest::Source;
 use seedbed_manifest::edit::fixes::{Fix, FixCertainty};
 use seedbed_manifest::edit::{edit, foreseen_refusals};
@@ -26,7 +26,9 @@ impl FixableFindings {
     pub fn of(inputs: &[&Input], has_report: bool) -> Self {
         let mut fixable = Self::default();
         let mut budget = if has_report { PROVED_BYTES_MAX } else { 0 };
-        for (source, fixes) in agreed_fixes(inputs, inputs).into_iter().filter(|(_, fixes)| !fixes.is_empty()) {
+        for (source, fixes) in
+            agreed_fixes(inputs, inputs, &SameFiles::default()).into_iter().filter(|(_, fixes)| !fixes.is_empty())
+        {
             let refusals = foreseen_refusals(&source.text, &Vec::from_iter(fixes.iter().map(|fix| fix.edit.clone())));
             for (fix, _) in fixes.iter().zip(refusals).filter(|(_, refusal)| refusal.is_none()) {
                 match fix.certainty {

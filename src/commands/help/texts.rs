@@ -29,7 +29,6 @@ pub const OPTION_GROUPS: &[OptionGroup] = &[
         options: &[
             "site",
             "all-sites",
-            "or-path",
             "each",
             "overlay",
             "var",

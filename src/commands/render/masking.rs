@@ -115,7 +115,11 @@ impl MaskingWalk<'_> {
             Concealed::Reference
         } else if self.display == SecretDisplay::Shown {
             return;
-        } else if is_secret || self.private_files.contains(path) || may_be_secret(path, text) {
+        } else if is_secret
+            || self.private_files.contains(path)
+            || is_secret_file(path)
+            || masked_text::may_be_secret(self.key.kind.as_str(), path, text)
+        {
             MASK.clone_into(text);
             Concealed::Masked
         } else {
@@ -131,17 +135,10 @@ impl MaskingWalk<'_> {
     }
 }
 
-/// The output may become an artifact of a pipeline, so this masks more than a plan, which has to show its changes.
-fn may_be_secret(path: &str, text: &str) -> bool {
-    let path = FieldPath::parse(path);
-    let variable = path.config_key().and_then(|key| key.strip_prefix("environment."));
-    let file = files::path_of_text(&path);
-    let name = variable.or(file).unwrap_or_default().to_ascii_lowercase();
-    let has_secret_name = SECRET_WORDS.iter().any(|word| name.contains(word)) && !name.ends_with("authorized_keys");
-    // In an environment variable, the user of a URL and the path of a webhook often are tokens.
-    let has_token =
-        variable.is_some() && (masked_text::has_credentials(text) || text.contains("://") && text.contains("hook"));
-    has_secret_name || has_token || masked_text::has_inline_secret(text)
+/// The output may become an artifact of a pipeline, so it lacks the files whose changes a plan has to show.
+fn is_secret_file(path: &str) -> bool {
+    let name = files::path_of_text(&FieldPath::parse(path)).unwrap_or_default().to_ascii_lowercase();
+    SECRET_WORDS.iter().any(|word| name.contains(word)) && !name.ends_with("authorized_keys")
 }
 
 fn masked_lines(text: &str) -> String {

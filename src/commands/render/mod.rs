@@ -19,6 +19,7 @@ use std::path::PathBuf;
 use clap::Args;
 
 use crate::command::source::access::read_text;
+use crate::site::of_paths::NamedPaths;
 use crate::site::{self, LocalSites};
 use crate::validate::DialectName;
 use masking::SecretDisplay;
@@ -67,6 +68,18 @@ pub struct RenderArgs {
     /// Print the secrets that the files have in plain text
     #[arg(long)]
     show_secrets: bool,
+    /// Whether the PATH is the directory of the sites.
+    #[arg(skip)]
+    names_sites: bool,
+}
+
+impl RenderArgs {
+    /// Replaces paths within a site by that site.
+    pub async fn resolve_site(&mut self, screen: Screen) {
+        let has_own_options = !self.layers.is_empty() || self.dialect != DialectName::Auto;
+        let named = NamedPaths { paths: &mut self.paths, site: &mut self.site, has_own_options };
+        self.names_sites = named.resolve_offline(screen).await;
+    }
 }
 
 /// A valid set.
@@ -87,7 +100,7 @@ pub async fn run(args: &RenderArgs, screen: Screen) -> Result<Exit, Failure> {
         Format::Table | Format::Yaml => false,
         Format::Csv | Format::Compact => return Err(Failure::usage("render prints YAML, or with --format json JSON")),
     };
-    let has_sites = args.site.is_some() || args.paths.is_empty();
+    let has_sites = args.site.is_some() || args.paths.is_empty() || args.names_sites;
     let inputs = if has_sites { read_sites(args, is_json, screen).await? } else { vec![read_paths(args, screen)?] };
     let secrets = if args.show_secrets { SecretDisplay::Shown } else { SecretDisplay::Masked };
 
@@ -149,7 +162,7 @@ fn read_paths(args: &RenderArgs, screen: Screen) -> Result<LoadedInput, Failure>
 }
 
 async fn read_sites(args: &RenderArgs, is_json: bool, screen: Screen) -> Result<Vec<LoadedInput>, Failure> {
-    if args.site.is_none() && site::find_dir().is_none() {
+    if args.site.is_none() && !args.names_sites && site::find_dir().is_none() {
         return Err(site::no_input());
     }
     if !args.layers.is_empty() || args.dialect != DialectName::Auto {

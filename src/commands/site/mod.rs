@@ -1,6 +1,7 @@
 //! `--site NAME`: finds `.seedbed.yaml`, and loads the set of a site for a command.
 
 mod merged;
+pub mod of_paths;
 pub mod server;
 pub mod server_record;
 pub mod siblings;
@@ -64,6 +65,7 @@ pub fn dir_of(paths: &[String]) -> Result<PathBuf, Failure> {
             let message = format!("there is no {SITES_FILE} in the working directory, or above it in its checkout");
             Failure::new(Exit::NoInput, message).hint(hint)
         }),
+        [dir] if dir == "." && Path::new(SITES_FILE).exists() => Ok(PathBuf::new()),
         [dir] if Path::new(dir).join(SITES_FILE).exists() => Ok(PathBuf::from(dir)),
         [dir] => Err(Failure::new(Exit::NoInput, format!("there is no {SITES_FILE} in {dir}"))
             .hint("with a site, PATH is the directory of that file, and may be left out")),
@@ -228,7 +230,15 @@ pub fn refusal(failure: DefinitionFailure, screen: Screen) -> Failure {
 /// Replaces the default rules for manifests by those of the site's product, without a server.
 pub fn adapt_offline(site: &Site, input: &mut Input) {
     match site.dialect() {
-        Dialect::Auto => input.allow_any_product(),
+        Dialect::Auto => {
+            input.allow_any_product();
+            let text = format!("the site {} has a `remote` and no `product`, so its keys cannot be checked", site.name);
+            let error = Code::InvalidSite.error(text).at(site.at.clone());
+            input
+                .loaded
+                .findings
+                .insert(0, error.helping("add `product: incus`, `product: lxd` or `product: seedbed`"));
+        }
         Dialect::Seedbed => input.loaded.findings = input.written_for(Dialect::Seedbed).findings,
         Dialect::Of(product) => apply_product_rules(input, product),
     }

@@ -59,18 +59,25 @@ pub async fn provide_owner(name: &str, dir: &Path, session: &Session) -> Result<
         .join(dir)
         .canonicalize()
         .map_err(|cause| Failure::because("find the directory of the site", &cause))?;
-    let origin = SourceSpec { path: path.to_string_lossy().into_owned(), ..SourceSpec::default() };
+    let origin =
+        SourceSpec { path: path.to_string_lossy().into_owned(), layers: SourceLayers::Site, ..SourceSpec::default() };
     add_owner(name, &origin, session).await
 }
 
-/// Gives a Seedbed cluster a source for a site, which no member reads. `origin` has its `path` or its `git`.
+/// Gives a Seedbed cluster a source that no member reads, for a site or a `watch` of paths. `origin` has its `path` or its `git`.
 pub async fn add_owner(name: &str, origin: &SourceSpec, session: &Session) -> Result<(), Failure> {
     let mut source = shown_fields(origin);
     source["name"] = json!(name);
-    source["layers"] = json!(SourceLayers::Site);
+    if origin.follows_site() {
+        source["layers"] = json!(SourceLayers::Site);
+    } else {
+        // Paths are applied with the rights of whoever names them, as by `apply`.
+        source["raw"] = json!(true);
+    }
     source["config"] = json!({ READER: CLIENT_READER });
     session.change(Method::POST, SOURCES_PATH, &source, None).await?;
-    session.screen.say(&format!("Source {name} added: it owns the objects of the site, and no member reads it"));
+    let subject = if origin.follows_site() { "the site" } else { "these paths" };
+    session.screen.say(&format!("Source {name} added: it owns the objects of {subject}, and no member reads it"));
     Ok(())
 }
 

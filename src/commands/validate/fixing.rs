@@ -1,7 +1,9 @@
 //! `seedbed validate --fix` and `--diff`: edits the files before they are validated, or shows those edits.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use super::ValidateArgs;
-use crate::editing::fix::{FixChoice, FixOutcome, FixedSet, fix};
+use crate::editing::fix::{FixChoice, FixOutcome, FixedSet, SameFiles, fix};
 use crate::editing::{self, diff};
 use crate::site::{self, LocalSites};
 use seedbed_manifest::Options;
@@ -46,6 +48,18 @@ pub async fn run(args: &ValidateArgs, has_server: bool, screen: Screen) -> Resul
     Ok(if args.diff && made > 0 { Exit::Failed } else { Exit::Done })
 }
 
+fn same_files(sets: &[FixedSet<'_>]) -> SameFiles {
+    let paths: BTreeSet<&String> = sets.iter().flat_map(|set| &set.input.sources).map(|source| &source.path).collect();
+    let mut first_paths = BTreeMap::new();
+    let mut same = SameFiles::default();
+    for path in paths {
+        let Ok(real) = std::fs::canonicalize(path) else { continue };
+        let first = *first_paths.entry(real).or_insert(path);
+        same.0.extend((first != path).then(|| (path.clone(), first.clone())));
+    }
+    same
+}
+
 fn described(fix: &Fix) -> String {
     format!("{} at {}:{}: {}", fix.code, fix.place.file, fix.place.line, fix.title)
 }
@@ -63,7 +77,8 @@ fn of_paths(args: &ValidateArgs, choice: FixChoice) -> Result<FixOutcome, Failur
         // With overlays, the sets of `--each` share files. Otherwise only those with findings stay in memory.
         sets.pop_if(|set| set.input.loaded.findings.is_empty() && args.layers.overlays.is_empty());
     }
-    Ok(fix(sets, choice))
+    let same = same_files(&sets);
+    Ok(fix(sets, choice, &same))
 }
 
 /// Every site is loaded, because a fix for one must not break a file for another.
@@ -82,5 +97,6 @@ async fn of_sites(args: &ValidateArgs, choice: FixChoice) -> Result<FixOutcome, 
             });
         }
     }
-    Ok(fix(sets, choice))
+    let same = same_files(&sets);
+    Ok(fix(sets, choice, &same))
 }

@@ -52,8 +52,7 @@ impl Reader {
     ) -> Result<CommittedSet, TargetError> {
         // The objects that an edit has not reached are declared nevertheless.
         let rules = SetRules { deletes_max: if set.is_edit { None } else { set.rules.deletes_max }, ..set.rules };
-        let committed =
-            request_origin::within(self.origin(set.revision()), self.commit(desired, rules, set.name())).await;
+        let committed = request_origin::within(self.origin(set.revision()), self.commit(desired, rules, set)).await;
         let loaded = set.details.loaded.take();
         let layers = set.details.layers.take();
         let committed = match committed {
@@ -71,8 +70,15 @@ impl Reader {
         Ok(committed)
     }
 
-    async fn commit(&self, desired: Desired, rules: SetRules, reason: String) -> Result<CommittedSet, TargetError> {
-        let RoundPolicy { sync_policy, mut postponed } = self.policy(&desired, rules).await?;
+    async fn commit(
+        &self,
+        desired: Desired,
+        rules: SetRules,
+        set: &SourceSet<SetOutline>,
+    ) -> Result<CommittedSet, TargetError> {
+        let RoundPolicy { mut sync_policy, mut postponed } = self.policy(&desired, rules).await?;
+        sync_policy.is_whole = !set.is_edit && postponed.is_empty();
+        let reason = set.name();
         let trial = self.spec.rollback();
         let request =
             ApplyRequest { desired, merge: rules.merge, sync_policy, trial, reason, ..ApplyRequest::default() };

@@ -80,6 +80,8 @@ pub struct VolumeExport {
     pub sections: Vec<Section>,
     /// Makes it an image that says this of itself, with the templates and the other properties of the volume's own image.
     pub image: Option<ImageMetadata>,
+    /// The files of a root that are left out, by their paths in the container.
+    pub left_out: Vec<PathBuf>,
     /// How it is compressed.
     pub compressor: Compressor,
     /// Whether it fails when a container runs with the volume, and could write in the middle.

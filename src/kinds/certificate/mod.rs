@@ -63,7 +63,12 @@ pub const PLAN_TYPE: &str = "plan";
 
 /// Whether an object is a certificate that may only read and plan.
 pub fn is_for_plans(key: &Key, spec: &Spec) -> bool {
-    key.kind.as_str() == Certificate::KIND && spec.text("type") == PLAN_TYPE
+    is_certificate(key) && spec.text("type") == PLAN_TYPE
+}
+
+/// Whether an object makes the server trust somebody.
+pub fn is_certificate(key: &Key) -> bool {
+    key.kind.as_str() == Certificate::KIND
 }
 
 /// Whether this kind is pruned, and exported on request, only on LXD and Incus.

@@ -2,6 +2,7 @@
 
 pub mod confirmation;
 pub mod history;
+pub mod join_password;
 pub mod maintenance;
 pub(crate) mod replication;
 pub mod saved_plan;
@@ -57,6 +58,7 @@ pub static SYSTEM_RECORDS: &[SystemRecord] = &[
     SystemRecord { kind: TERMINAL, is_secret: false, is_auxiliary: false },
     SystemRecord { kind: RECOVERY, is_secret: false, is_auxiliary: false },
     SystemRecord { kind: WarningMarks::KIND, is_secret: false, is_auxiliary: false },
+    SystemRecord { kind: join_password::JoinPassword::KIND, is_secret: true, is_auxiliary: true },
     SystemRecord { kind: vacancy::Vacancy::KIND, is_secret: false, is_auxiliary: false },
     SystemRecord { kind: trial::Trial::KIND, is_secret: false, is_auxiliary: true },
     SystemRecord { kind: trial::Trial::WRITTEN_KIND, is_secret: true, is_auxiliary: true },

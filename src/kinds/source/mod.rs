@@ -42,7 +42,7 @@ pub const ROLLBACK: &str = "sync.rollback";
 /// The only layer of a source that follows the site of its name. An earlier release reads that file as a manifest, and so stalls.
 pub const SITES_FILE: &str = ".seedbed.yaml";
 
-/// The key that is [`CLIENT_READER`] for a site that no member reads, but `seedbed watch --site` or `seedbed apply --site`.
+/// The key that is [`CLIENT_READER`] for a source that no member reads, but `seedbed watch` or `seedbed apply --site`.
 pub const READER: &str = "sync.reader";
 /// See [`READER`].
 pub const CLIENT_READER: &str = "client";
@@ -157,9 +157,9 @@ impl SourceSpec {
         self.layers == SourceLayers::Site
     }
 
-    /// Whether it is a site that no member reads.
+    /// Whether no member reads it.
     pub fn is_read_by_client(&self) -> bool {
-        self.follows_site() && self.config.value(READER) == Some(CLIENT_READER)
+        self.config.value(READER) == Some(CLIENT_READER)
     }
 
     /// The time in which an apply must become healthy; `None` when it is never rolled back.

@@ -145,6 +145,7 @@ impl Export {
         // The files that were saved for rollbacks may hold earlier secrets.
         let own = own.chain(self.export.is_for_member().then(|| declared.name()));
         let mut packer = Packer::new(archive, &at, prefix, shifted)?;
+        self.export.left_out.iter().try_for_each(|path| packer.leave_out(files, path))?;
         own.chain([MetadataFile::TEMPLATES, files]).try_for_each(|top| packer.add(top))
     }
 

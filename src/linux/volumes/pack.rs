@@ -1,7 +1,7 @@
 //! A tree of files into an archive. Its container may change it meanwhile, so the kernel resolves every path below the tree and
 //! through no link, and nothing is opened before it is known to be a file or a directory.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::ffi::OsString;
 use std::fs::{File, Metadata};
 use std::io::{self, Seek as _, Write};
@@ -10,13 +10,13 @@ use std::os::unix::ffi::OsStringExt as _;
 use std::os::unix::fs::MetadataExt as _;
 use std::path::{Path, PathBuf};
 
-use rustix::fs::{FileType, Mode, OFlags, SeekFrom, fgetxattr, flistxattr, openat2, readlinkat, seek};
+use rustix::fs::{FileType, Mode, OFlags, ResolveFlags, SeekFrom, fgetxattr, flistxattr, openat2, readlinkat, seek};
 use rustix::io::Errno;
 
 use super::ownership::{CAPABILITY, map_acl_ids, rights_for};
 use crate::images::{below, is_usual_device};
 use crate::storage::mark::Owners;
-use crate::{Doing, io_failure};
+use crate::{Doing, io_failure, scoped_open};
 use seedbed_host::archive::{ArchiveEntry, EntryKind, PARTS_MAX, Writer, is_taken_along, shown};
 use seedbed_host::{HostError, IdRange};
 
@@ -34,6 +34,8 @@ pub struct Packer<'a, W: Write> {
     shifted: Option<IdRange>,
     /// The first name in the archive of each file that has several.
     linked: BTreeMap<(u64, u64), PathBuf>,
+    /// The devices and inodes of the files that are left out.
+    skipped: BTreeSet<(u64, u64)>,
     left: Vec<PathBuf>,
     buffer: Vec<u8>,
 }
@@ -47,7 +49,32 @@ impl<'a, W: Write> Packer<'a, W> {
         shifted: Option<IdRange>,
     ) -> Result<Self, HostError> {
         let (root, buffer) = (File::open(root).doing("open", root)?, vec![0; ATTRIBUTE_BYTES_MAX]);
-        Ok(Self { archive, root, prefix, shifted, linked: BTreeMap::new(), left: Vec::new(), buffer })
+        Ok(Self {
+            archive,
+            root,
+            prefix,
+            shifted,
+            linked: BTreeMap::new(),
+            skipped: BTreeSet::new(),
+            left: Vec::new(),
+            buffer,
+        })
+    }
+
+    /// Leaves out the file that a container with the root `top` has at a path, under all its names.
+    pub fn leave_out(&mut self, top: &str, path: &Path) -> Result<(), HostError> {
+        let flags = OFlags::PATH | OFlags::CLOEXEC;
+        let find = || -> io::Result<Option<Metadata>> {
+            let root = openat2(&self.root, top, flags, Mode::empty(), below())?;
+            let scope = ResolveFlags::IN_ROOT | ResolveFlags::NO_MAGICLINKS;
+            match scoped_open::open(&root, path, flags | OFlags::NOFOLLOW, Mode::empty(), scope) {
+                Err(Errno::NOENT | Errno::NOTDIR | Errno::LOOP) => Ok(None),
+                opened => File::from(opened?).metadata().map(Some),
+            }
+        };
+        let found = find().doing("look at", path)?;
+        self.skipped.extend(found.map(|found| (found.dev(), found.ino())));
+        Ok(())
     }
 
     /// Adds what is at a path, with everything below it. The empty path is the root.
@@ -71,6 +98,7 @@ impl<'a, W: Write> Packer<'a, W> {
         let itself = PathBuf::from(format!("/proc/self/fd/{}", handle.as_raw_fd()));
         let kind = match FileType::from_raw_mode(found.mode()) {
             FileType::Directory => return self.directory(path, &itself, &found),
+            FileType::RegularFile if self.skipped.contains(&(found.dev(), found.ino())) => return Ok(()),
             FileType::RegularFile => return self.file(path, &itself, &found),
             FileType::Symlink => {
                 EntryKind::Symlink(OsString::from_vec(readlinkat(&handle, "", Vec::new())?.into_bytes()).into())

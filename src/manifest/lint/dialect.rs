@@ -9,6 +9,7 @@ use crate::yaml::dom::{Document, Entry, YamlNode};
 use seedbed_kinds::network::Network;
 use seedbed_kinds::tables::dialect::{Gap, Product, gap_of_field, gap_of_key, gap_of_section, gap_of_value};
 use seedbed_kinds::tables::key_table;
+use seedbed_kinds::tables::key_table::is_secret_key;
 use seedbed_kinds::{Kind, Resource as _, device};
 use seedbed_model::{Code, Config, Finding, Place, Severity, Suggestion, pointer, steps_of};
 
@@ -202,8 +203,26 @@ pub fn adapt(mut findings: Vec<Finding>, dialect: Dialect) -> Vec<Finding> {
         for finding in findings.iter_mut().filter(|finding| finding.code == Code::OutputField) {
             finding.severity = Severity::Error;
         }
+        findings.iter_mut().for_each(as_in_preseed);
+        for finding in findings.iter_mut().filter(|finding| is_ignored_by_join(finding)) {
+            finding.severity = Severity::Warning;
+        }
     }
     findings
+}
+
+/// LXD and Incus join without the entries of `member_config` whose key all members share.
+fn is_ignored_by_join(finding: &Finding) -> bool {
+    let is_of_join = finding.place.as_ref().is_some_and(|place| place.pointer.starts_with("/cluster/member_config"));
+    finding.code == Code::SharedKeyOnMember && is_of_join
+}
+
+/// `init --preseed` knows no variables, so `${NAME}` is text there. No secret is meant to be that.
+pub fn as_in_preseed(finding: &mut Finding) {
+    let key = finding.place.as_ref().and_then(|place| place.pointer.rsplit('/').next());
+    if finding.code == Code::VariablesDisabled && !key.is_some_and(is_secret_key) {
+        finding.severity = Severity::Warning;
+    }
 }
 
 /// Marks the objects that the product refuses.

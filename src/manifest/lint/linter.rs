@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use super::{dialect, placeholder, references, semantic};
+use super::{dialect, placeholder, references, secret_variables, semantic};
 use crate::dialect::Dialect;
 use crate::included;
 use crate::lint::suppress::Suppressions;
@@ -13,6 +13,7 @@ use crate::set::formation::Formation;
 use crate::set::index::SetIndex;
 use crate::set::memory_estimate;
 use crate::set::object_set::{ObjectSet, SetObject};
+use crate::yaml::substitute::Variables;
 use seedbed_kinds::instance::service::{AFTER, order};
 use seedbed_model::{Code, CollectMap as _, Desired, Finding, Key};
 
@@ -24,6 +25,8 @@ pub struct LintContext<'a, 's> {
     pub suppressions: &'a Suppressions,
     /// The options of loading.
     pub options: &'a Options,
+    /// The variables that were replaced.
+    pub variables: Option<&'a Variables>,
     /// Whether some source has unreadable parts.
     pub is_partial: bool,
 }
@@ -62,6 +65,8 @@ pub struct LintResult {
     pub desired: Desired,
     /// The number of objects without an error.
     pub valid: usize,
+    /// The file that declares each key of the server.
+    pub server_keys: BTreeMap<String, String>,
 }
 
 impl<'d> Linter<'d> {
@@ -95,6 +100,7 @@ impl<'d> Linter<'d> {
     fn lint_set(&mut self, mut set: ObjectSet<'_>, context: &LintContext<'_, '_>) {
         let cluster = self.formation.as_ref().map(Formation::cluster);
         set.check(context.suppressions, context.options.dialect, &context.index.projects_with_networks);
+        context.variables.into_iter().for_each(|variables| secret_variables::mark(&mut set, variables));
         placeholder::check(&mut set, context.suppressions);
         // A broken document may declare the objects that seem to be missing.
         if !context.is_partial {
@@ -140,6 +146,7 @@ impl<'d> Linter<'d> {
     /// Runs the rules on the sections that affect the whole set, and returns the result.
     pub fn done(mut self, context: &LintContext<'_, '_>) -> LintResult {
         let head = std::mem::take(&mut self.head);
+        let server_keys = head.objects.get(&Key::server()).map(SetObject::files_of_keys).unwrap_or_default();
         self.lint_set(head, context);
         self.findings.absorb(context.index.overlaps());
         self.findings.extend(self.cycle(context.index));
@@ -149,6 +156,13 @@ impl<'d> Linter<'d> {
             formation.declare_remotes(&mut self.desired);
         }
         let Self { formation, schema_findings, findings, desired, valid, .. } = self;
-        LintResult { schema_findings, cluster: formation.map(Formation::into_cluster), findings, desired, valid }
+        LintResult {
+            schema_findings,
+            cluster: formation.map(Formation::into_cluster),
+            findings,
+            desired,
+            valid,
+            server_keys,
+        }
     }
 }

@@ -9,6 +9,7 @@ pub mod misplaced;
 pub mod overlap;
 pub mod placeholder;
 pub mod references;
+pub mod secret_variables;
 pub mod semantic;
 pub mod suppress;
 pub mod values;

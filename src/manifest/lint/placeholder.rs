@@ -27,6 +27,7 @@ pub fn check(set: &mut ObjectSet<'_>, suppressions: &Suppressions) {
                 let mut config = found.declared.spec.config();
                 config.remove(&name);
                 found.declared.spec.set_config(&config);
+                found.declared.left_out.insert(name.clone());
                 left_out(&name)
             } else {
                 finding(&name, Severity::Error)

@@ -1,17 +1,18 @@
 //! Reports references to objects that the set does not declare.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use crate::report::findings::Findings;
 use crate::set::cluster::DeclaredCluster;
 use crate::set::index::SetIndex;
 use crate::set::object_set::ObjectSet;
+use crate::source::Source;
 use seedbed_kinds::custom_volume::{self, VolumeName};
 use seedbed_kinds::network_acl::{self, NetworkAcl};
 use seedbed_kinds::project::Project;
 use seedbed_kinds::tables::key_table;
 use seedbed_kinds::{self as kinds, Need, Resource as _, Scope, Spot, Strength};
-use seedbed_model::{Code, Finding, Key, ProjectName};
+use seedbed_model::{Code, Finding, Key, Place, ProjectName};
 
 /// The key that gives a project its own networks.
 const FEATURE: &str = "features.networks";
@@ -52,6 +53,25 @@ pub fn check(set: &mut ObjectSet<'_>, index: &SetIndex<'_>, cluster: Option<&Dec
     }
     findings.extend(server_volumes(set, index));
     set.findings.absorb(findings);
+}
+
+/// Keeps the first of the warnings for one name in one kind of field. A misspelt name is corrected in each place.
+pub fn remove_repeated(findings: &mut Vec<Finding>, sources: &[Source]) {
+    let is_plain = |finding: &Finding| finding.code == Code::UndeclaredReference && finding.suggestion.is_none();
+    if !findings.iter().any(is_plain) {
+        return;
+    }
+    let texts: HashMap<&str, &str> =
+        sources.iter().map(|source| (source.path.as_str(), source.text.as_str())).collect();
+    let mut seen = BTreeSet::new();
+    let identity = |place: &Place| {
+        let name = texts.get(place.file.as_str())?.get(place.start..place.end)?;
+        let field = place.pointer.rsplit('/').find(|step| step.parse::<usize>().is_err())?;
+        (name != field).then(|| (field.to_owned(), name))
+    };
+    findings.retain(|finding| {
+        !is_plain(finding) || finding.place.as_ref().and_then(identity).is_none_or(|named| seen.insert(named))
+    });
 }
 
 /// The names of the declared volumes and ACLs, by kind. Projects may share them, and a volume may be on any member.

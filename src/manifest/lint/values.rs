@@ -32,7 +32,8 @@ pub fn check(document: &Document<'_>, variables: Option<&Variables>) -> Vec<Find
     findings
 }
 
-fn each_scalar<'d>(
+/// Visits the scalars below a node, each with its path after `path`.
+pub fn each_scalar<'d>(
     node: &'d YamlNode<'_>,
     path: &mut Vec<Cow<'d, str>>,
     visit: &mut impl FnMut(&YamlNode<'_>, &[Cow<'d, str>]),

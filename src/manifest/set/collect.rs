@@ -21,7 +21,7 @@ use seedbed_kinds::tables::value;
 use seedbed_kinds::{self as kinds, Parent};
 use seedbed_model::{
     ApplyMode, Code, CollectMap as _, Config, Declared, Finding, Key, MemberName, PlacementPolicy, Policy, ProjectName,
-    Severity, Spec, pointer,
+    Spec, pointer, suggest,
 };
 
 /// Adds the server configuration of one document to the set.
@@ -43,28 +43,24 @@ pub fn gather<'d>(document: &'d Document<'d>, validation: &SchemaResult, dialect
     }
     let Some(entry) = document.root.entry(CERTIFICATES.name).filter(|it| !it.value.items().is_empty()) else { return };
     let reader = Reader { document, validation, section: CERTIFICATES, fields: FIELDS.get(CERTIFICATES.name).copied() };
-    let (is_for_lxd, mut unapplied) = (matches!(dialect, Dialect::Of(_)), ObjectSet::default());
+    let is_for_lxd = matches!(dialect, Dialect::Of(_));
     for (index, node) in entry.value.items().iter().enumerate() {
         let path = vec![CERTIFICATES.name.to_owned(), index.to_string()];
-        if let Some(field) = plan_type(node).filter(|_| is_for_lxd) {
-            let finding = Code::SeedbedOnly.error("the type `plan` is Seedbed's own: LXD and Incus do not know it");
-            set.findings.push(finding.at(document.place(field.key_span, pointer(&path) + "/type")));
-        }
-        reader.certificate(path, node, if is_for_lxd || plan_type(node).is_some() { set } else { &mut unapplied });
+        let refusal = match node.get("type").and_then(YamlNode::text) {
+            Some(PLAN_TYPE) if is_for_lxd => {
+                Some(Code::SeedbedOnly.error("the type `plan` is Seedbed's own: LXD and Incus do not know it"))
+            }
+            Some("server") if !is_for_lxd => Some(
+                Code::UnsupportedSection
+                    .error("a Seedbed cluster trusts a server only when it joins")
+                    .helping(format!("remove the entry, and run: {}", suggest!("cluster add NAME"))),
+            ),
+            _ => None,
+        };
+        let place = |field: &Entry<'_>| document.place(field.key_span, pointer(&path) + "/type");
+        set.findings.extend(refusal.zip(node.entry("type")).map(|(finding, field)| finding.at(place(field))));
+        reader.certificate(path, node, set);
     }
-    if !is_for_lxd && entry.value.items().iter().any(|node| plan_type(node).is_none()) {
-        let message =
-            format!("a Seedbed cluster applies `{}` only with `init --preseed --trust-certificates`", entry.key);
-        set.findings
-            .push(Code::UnsupportedSection.warning(message).at(document.place(entry.key_span, pointer(&[&entry.key]))));
-        let warning = |finding| Finding { severity: Severity::Warning, ..finding };
-        set.findings.extend(unapplied.findings.into_vec().into_iter().map(warning));
-    }
-}
-
-/// The field `type` of a certificate that may only read and plan. A Seedbed cluster applies no other.
-fn plan_type<'a, 'd>(node: &'a YamlNode<'d>) -> Option<&'a Entry<'d>> {
-    node.entry("type").filter(|field| field.value.text() == Some(PLAN_TYPE))
 }
 
 /// The field of an entry of `certificates` that identifies it.
@@ -149,8 +145,8 @@ impl<'d> Reader<'_, 'd> {
         };
         let text = |field: &str| node.get(field).and_then(YamlNode::text).unwrap_or_default();
         if value::read_bool(text("token")) == Some(true) {
-            let finding = Code::OutputField.warning("`token` has no effect in a manifest: nobody would see the token");
-            set.findings.push(finding.at(place("token")).helping("make it with `lxc config trust add`"));
+            let finding = Code::OutputField.error("a manifest cannot ask for a `token`: nobody would see it");
+            set.findings.push(finding.at(place("token")).helping("remove the entry, and create the token with `config trust add`"));
             return;
         }
         let (fingerprint, pem) = match certificates::read(text(PEM_FIELD)) {
@@ -186,7 +182,7 @@ impl<'d> Reader<'_, 'd> {
         let at = self.document.place(at, pointer(&path));
         SetObject {
             kind,
-            declared: Declared { spec, members, here, policy: Policy::default(), at },
+            declared: Declared { spec, members, here, at, ..Declared::default() },
             has_error: self.validation.is_broken_below(&path),
             origins: vec![DeclaringNode { document: self.document, path, is_config: self.section.is_map() }],
             elsewhere: BTreeMap::new(),

@@ -287,7 +287,7 @@ impl ClusterRules<'_, '_> {
         let message = "`cluster_password` and `core.trust_password` differ: no member of the list could join";
         let finding = Code::TwoPasswords.error(message).at(self.section.key_place(&["cluster_password"]));
         let finding = finding.with(server.place(&path, Spot::Key), "the password of the cluster");
-        Some(finding.helping("leave `core.trust_password` out: the first member uses `cluster_password` for it"))
+        Some(finding.helping("leave `core.trust_password` out: the members join with `cluster_password`"))
     }
 
     fn is_empty(&self, field: &str) -> bool {

@@ -85,7 +85,7 @@ impl<'d> ObjectSet<'d> {
             if self.findings.is_full() {
                 break;
             }
-            let Declared { spec, members, here, policy: _, at: _ } = &found.declared;
+            let Declared { spec, members, here, .. } = &found.declared;
             let own = members.keys().map(|member| (member.clone(), found.declared.own(member))).collect_map();
             let Examined { problems, needs } = kinds::examine(found.kind, key, spec, &own, here);
             found.needs = needs;
@@ -169,6 +169,17 @@ impl SetObject<'_> {
         let place = self.place(&problem.path, problem.spot);
         let Problem { code, severity, path: _, spot: _, message, note, help, detail, suggestion } = problem;
         Finding { code, severity, message, place: Some(place), note, also: Vec::new(), help, detail, suggestion }
+    }
+
+    /// The file that declares each key of its configuration, also those of single members.
+    pub fn files_of_keys(&self) -> BTreeMap<String, String> {
+        let Declared { spec, members, here, .. } = &self.declared;
+        let shared = spec.config().overlaid(here).0.into_keys().map(|name| vec!["config".to_owned(), name]);
+        let own = members.iter().flat_map(|(member, config)| {
+            config.keys().map(move |name| vec!["members".to_owned(), member.to_string(), name.clone()])
+        });
+        let with_file = |path: Vec<String>| Some((path.last()?.clone(), self.place(&path, Spot::Key).file));
+        shared.chain(own).filter_map(with_file).collect_map()
     }
 
     /// The place of a part of the object, or of the object itself when the part is not in the text.

@@ -88,7 +88,10 @@ pub struct Site {
 impl Site {
     /// The product whose keys the manifests of the site may use.
     pub fn dialect(&self) -> Dialect {
-        let Some(product) = self.product else { return Dialect::Auto };
+        let Some(product) = self.product else {
+            // The daemon of a machine is Seedbed's.
+            return if self.remote.is_none() { Dialect::Seedbed } else { Dialect::Auto };
+        };
         let of_version = self.version.as_deref().and_then(|version| rules::dialect_of_version(product, version));
         of_version.unwrap_or_else(|| rules::current_dialect(product))
     }

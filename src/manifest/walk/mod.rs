@@ -3,6 +3,7 @@
 //! The rule: a manifest is a file whose name ends in `.yaml` or `.yml`. Hidden and temporary names are skipped, and so is what
 //! an ignore file excludes. A link to a file is read if it stays within a bound. A link to a directory is never followed.
 
+pub mod enclosing;
 mod ignored;
 pub mod resolve;
 
@@ -13,8 +14,8 @@ use std::path::{Path, PathBuf};
 
 use crate::linked_dir::unread_link;
 use crate::regular::{open_regular, stray};
+use ignored::is_excluded;
 pub use ignored::{IGNORE_FILE, IgnoreFile};
-use ignored::{PatternMatch, matched};
 use resolve::resolve;
 
 /// Limit for the manifests of a tree. A larger tree was named by mistake.
@@ -27,16 +28,6 @@ pub const UNREAD_MARK: &str = ".seedbed-unread";
 /// The longest reason that is shown.
 const REASON_BYTES_MAX: u64 = 200;
 
-/// Which files a walk chooses.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum FileChoice {
-    /// The rule of this module, for sites, sources and `watch`.
-    Usual,
-    /// That of a command with a PATH, as released. It reads temporary names and hidden ones that a `!` pattern includes, skips
-    /// links that lead nowhere, follows a link from an ignore file to a hidden file, and has no limits.
-    OfPathArgument,
-}
-
 /// A directory to list.
 pub struct WalkRequest<'a> {
     /// Its real path.
@@ -47,8 +38,6 @@ pub struct WalkRequest<'a> {
     pub bound: &'a Path,
     /// The ignore files above it that hold for it, the outermost first.
     pub outer: Vec<IgnoreFile>,
-    /// Which files are chosen.
-    pub choice: FileChoice,
 }
 
 /// The result of a walk. Relative paths are below the directory, and are ordered depth first by their names.
@@ -68,8 +57,6 @@ pub struct WalkedDirectory {
     pub faults: Vec<WalkFault>,
     /// Whether an ignore file has excluded anything.
     pub has_excluded: bool,
-    /// Whether [`FileChoice::Usual`] may have another result.
-    pub may_be_unusual: bool,
 }
 
 /// A part of a directory that cannot be listed.
@@ -123,10 +110,6 @@ struct Walker<'a> {
 }
 
 impl Walker<'_> {
-    fn is_usual(&self) -> bool {
-        self.request.choice == FileChoice::Usual
-    }
-
     fn fail(&mut self, below: &Path, subject: FaultSubject, cause: io::Error) {
         self.found.faults.push(WalkFault { below: below.to_owned(), subject, cause });
     }
@@ -148,16 +131,6 @@ impl Walker<'_> {
     fn add_ignore_file(&mut self, dir: &Path, below: &Path) -> io::Result<()> {
         let written: PathBuf = self.request.written.iter().chain(below).collect();
         let Some(file) = IgnoreFile::read(dir, &written, self.request.bound)? else { return Ok(()) };
-        if let Some(why) = &file.stray {
-            if self.is_usual() {
-                return Err(io::Error::other(why.clone()));
-            }
-            self.found.may_be_unusual = true;
-        }
-        let pattern_error = if self.is_usual() { file.pattern_error() } else { file.quoted_pattern_error() };
-        if let Some(cause) = pattern_error {
-            self.fail(&below.join(IGNORE_FILE), FaultSubject::IgnoreFile, cause);
-        }
         self.found.ignore_files.insert(file.real.clone());
         self.request.outer.push(file);
         Ok(())
@@ -168,7 +141,7 @@ impl Walker<'_> {
         entries.sort_by_cached_key(DirEntry::file_name);
         for entry in entries {
             self.visit(&entry, below, depth)?;
-            if self.is_usual() && self.found.files.len() > FILES_MAX {
+            if self.found.files.len() > FILES_MAX {
                 return Err(io::Error::other(format!("it holds more than {FILES_MAX} manifests")));
             }
         }
@@ -180,7 +153,7 @@ impl Walker<'_> {
         let below = parent.join(&name);
         let name = name.to_string_lossy();
         let kind = entry.file_type()?;
-        if name == UNREAD_MARK && kind.is_file() && self.is_usual() {
+        if name == UNREAD_MARK && kind.is_file() {
             self.found.unread.insert(parent.to_owned(), reason_in(&entry.path()));
         }
         if !self.is_chosen(&name, &below, kind.is_dir()) {
@@ -199,33 +172,19 @@ impl Walker<'_> {
     }
 
     fn is_chosen(&mut self, name: &str, below: &Path, is_dir: bool) -> bool {
-        let is_temporary = is_temporary(name);
-        if is_temporary && self.is_usual() {
+        if is_temporary(name) {
             return false;
         }
-        let pattern = match self.request.outer.as_slice() {
-            [] => PatternMatch::None,
-            files => matched(files, &self.request.written.join(below), is_dir),
-        };
-        if pattern == PatternMatch::Excluded {
-            self.found.has_excluded = true;
-            return false;
-        }
-        if name.starts_with('.') && pattern != PatternMatch::Included {
-            return false;
-        }
-        self.found.may_be_unusual |= is_temporary;
-        true
+        let outer = self.request.outer.as_slice();
+        let is_excluded = !outer.is_empty() && is_excluded(outer, &self.request.written.join(below), is_dir);
+        self.found.has_excluded |= is_excluded;
+        !is_excluded
     }
 
     fn descend(&mut self, below: &Path, depth: usize) {
         if depth > DEPTH_MAX {
-            if self.is_usual() {
-                let cause = io::Error::other(format!("directories are nested more than {DEPTH_MAX} deep"));
-                self.fail(below, FaultSubject::Directory, cause);
-                return;
-            }
-            self.found.may_be_unusual = true;
+            let cause = io::Error::other(format!("directories are nested more than {DEPTH_MAX} deep"));
+            return self.fail(below, FaultSubject::Directory, cause);
         }
         self.list(below, depth);
     }
@@ -237,10 +196,6 @@ impl Walker<'_> {
             return;
         }
         if !is_manifest || link.is_dir() {
-            return;
-        }
-        if !self.is_usual() && !link.is_file() {
-            self.found.may_be_unusual = true;
             return;
         }
         let way = match resolve(link) {

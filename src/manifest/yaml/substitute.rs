@@ -126,7 +126,7 @@ fn unknown(name: &str, variables: &Variables) -> Finding {
     }
 }
 
-/// Warns about a `${NAME}` in a value that is loaded without variables, because they were probably forgotten.
+/// The error for a `${NAME}` in a value that is loaded without variables: they were probably forgotten.
 /// In texts with several lines only an escape counts, because scripts have their own variables.
 pub fn unsubstituted(text: &str) -> Option<VariableFinding> {
     let start = if text.contains('\n') { text.find("$${")? } else { 0 };
@@ -149,8 +149,10 @@ fn kept_as_written(text: &str) -> Option<VariableFinding> {
     })?;
     let end = text[at..].find('}').map_or(text.len(), |length| at + length + 1);
     let message = match text[..at].ends_with('$') {
-        true => format!("`{}` is kept as it is written: without variables nothing is an escape", &text[at - 1..end]),
-        false => format!("`{}` is kept as it is written: no variables were given", &text[at..end]),
+        true => {
+            format!("`{}` would be stored as it is written: without variables nothing is an escape", &text[at - 1..end])
+        }
+        false => format!("`{}` would be stored as it is written: no variables were given", &text[at..end]),
     };
     let advice = match text[at + 2 + name.len()..].starts_with('}') || text[..at].ends_with('$') {
         true => "give it a value".to_owned(),
@@ -158,9 +160,9 @@ fn kept_as_written(text: &str) -> Option<VariableFinding> {
             format!("Seedbed has no defaults or other expansions of a shell; write ${{{name}}} and give it a value")
         }
     };
-    let finding = Code::VariablesDisabled.warning(message).helping(format!(
-        "{advice}: --var {name}=VALUE, a line of a --vars FILE, or seedbed source set … --var for a source; \
-         if that is intended: # seedbed: allow SB196 REASON"
+    let finding = Code::VariablesDisabled.error(message).helping(format!(
+        "{advice}: --var {name}=VALUE, a line of a --vars FILE, or `variables` of its site or source; \
+         if the text is intended: # seedbed: allow SB196 REASON"
     ));
     let start = if text[..at].ends_with('$') { at - 1 } else { at };
     Some(VariableFinding { finding: Box::new(finding), at: start })

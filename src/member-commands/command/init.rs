@@ -2,7 +2,6 @@
 //! write that manifest.
 
 mod auto;
-mod certificates;
 mod changes;
 mod draft;
 pub mod join_questions;
@@ -21,8 +20,9 @@ use crate::apply;
 use crate::duration;
 use crate::session::{Session, failure_in};
 use seedbed_api::{ClusterSection, DeclaredMember, InitOutcome, InitReply, InitRequest, MemberConfigKey};
+use seedbed_kinds::certificate::is_certificate;
 use seedbed_manifest::{self as manifest, DeclaredCluster, Source};
-use seedbed_model::{millis, suggest, text_file};
+use seedbed_model::{Desired, millis, printable, suggest, text_file};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::input::Input;
@@ -50,9 +50,6 @@ pub struct InitArgs {
     /// Form the cluster without making sure that it does not exist: only if it was never formed before
     #[arg(long, conflicts_with_all = ["auto", "minimal", "dump"])]
     new_cluster: bool,
-    /// Trust the clients under `certificates`. One without a restriction has full access to the cluster
-    #[arg(long, requires = "preseed", conflicts_with_all = ["auto", "minimal", "dump"])]
-    trust_certificates: bool,
     /// How long to wait for all members
     #[arg(long, value_parser = duration::parse, default_value = "60s", value_name = "TIME")]
     timeout: Duration,
@@ -77,34 +74,34 @@ pub async fn run(args: &InitArgs, session: &Session) -> Result<Exit, Failure> {
     let input = if args.preseed {
         let paths = [args.file.clone().unwrap_or_else(|| Source::STDIN.to_owned())];
         let mut input = session.gather_manifests(&paths, &LayerArgs::default())?;
-        if args.trust_certificates {
-            certificates::declare(&mut input);
-        }
         input.loaded.findings.retain(|finding| !is_of_partial_device(finding));
+        input.loaded.findings.iter_mut().for_each(manifest::as_in_preseed);
         input.checked(&paths, session.screen)?
     } else {
         let Some(text) = compose(args, session).await? else { return Ok(Exit::Done) };
         Input::of_source(Source::new("answers.yaml", text), session.screen)?
     };
-    let is_partial = certificates::are_left_out(&input);
-    let trusted = if args.trust_certificates { certificates::trusted(&input) } else { Vec::new() };
     let Input { sources, loaded, .. } = input;
     let cluster = loaded.cluster.map(section).transpose()?;
     let timeout_ms = Some(millis(args.timeout));
     let desired = apply::resolved(loaded.desired, session).await?;
     let request = InitRequest { desired, cluster, timeout_ms, new_cluster: args.new_cluster };
     let reply = session.client.init(&request).await.map_err(|error| failure_in(error, &sources))?;
-    trusted.iter().for_each(|line| session.screen.say(line));
+    trusted(&request.desired).for_each(|line| session.screen.say(&line));
     if args.preseed {
         changes::report(&reply, &request.desired, session).await;
     }
-    if !is_partial || reply.outcome != InitOutcome::Unchanged {
-        session.screen.say(&outcome_line(&reply));
-    }
-    if is_partial {
-        session.screen.say("The file is in force, except for `certificates`. To apply them, add --trust-certificates.");
-    }
+    session.screen.say(&outcome_line(&reply));
     Ok(Exit::Done)
+}
+
+/// A line for each declared certificate, since a preseed shows no plan.
+fn trusted(desired: &Desired) -> impl Iterator<Item = String> {
+    let certificates = desired.objects.iter().filter(|(key, _)| is_certificate(key));
+    certificates.map(|(key, declared)| {
+        let name = printable(declared.spec.text("name"));
+        format!("The {} certificate {:.12} ({name}) is trusted.", declared.spec.text("type"), key.name)
+    })
 }
 
 /// Writes a manifest from answers or options, and shows it. `None` when nothing is to be applied.

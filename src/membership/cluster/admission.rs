@@ -5,10 +5,11 @@ use std::sync::Arc;
 use crate::state::Membership;
 use seedbed_api::{ApiError, JoinRequest};
 use seedbed_kinds::member::{Member, id_of};
+use seedbed_kinds::records::join_password::JoinPassword;
 use seedbed_kinds::records::maintenance::Evacuation;
 use seedbed_kinds::records::vacancy::Vacancy;
 use seedbed_kinds::tables::value::member_name_fault;
-use seedbed_model::{Code, Key, Level, MemberId, Object, PartialState, Phase, Revision, suggest};
+use seedbed_model::{Change, Code, Key, Level, MemberId, Object, PartialState, Phase, Revision, suggest};
 use seedbed_plan::{self as plan, read_set};
 use seedbed_service::access::tokens;
 use seedbed_service::cluster::release::Release;
@@ -118,7 +119,7 @@ fn entry(replica: &Replica, request: &JoinRequest, id: MemberId) -> Result<Chang
     let name = Key::member(&request.server_name);
     let extent = |_: &PartialState| {
         let mut extent = read_set::of_admission();
-        extent.keys.extend([name.clone(), Key::membership(), Vacancy::key(&request.server_name)]);
+        extent.keys.extend([name.clone(), Key::membership(), Vacancy::key(&request.server_name), JoinPassword::key()]);
         extent
     };
     let state = replica.store().part(&extent).map_err(store_failed)?;
@@ -137,6 +138,15 @@ fn entry(replica: &Replica, request: &JoinRequest, id: MemberId) -> Result<Chang
         vec![records::record(member.key.clone(), spec), records::revised(list, list.spec.clone(), Default::default())];
     if let Some(evacuation) = evacuation {
         changes.push(records::record(Evacuation::key(id), records::spec_of(&Evacuation { member: id, ..evacuation })?));
+    }
+    if let Some(record) = state.get(&JoinPassword::key()) {
+        let mut password: JoinPassword = records::typed(record)?;
+        password.awaited.remove(&request.server_name);
+        expect.push(records::unchanged(record));
+        changes.push(match password.awaited.is_empty() {
+            true => Change::Forget { key: record.key.clone() },
+            false => records::revised(record, records::spec_of(&password)?, Default::default()),
+        });
     }
     let admission = plan::join::admit(&request.server_name, &request.desired, &state).map_err(|findings| {
         ApiError::bad_request("this member cannot join: its own keys are wrong").with_findings(findings)

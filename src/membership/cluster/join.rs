@@ -2,6 +2,7 @@
 //! everything is undone after a failure: by the joiner, by the failing step itself, or by the leader's loop when the
 //! joiner is silent.
 
+use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::admission;
@@ -11,6 +12,7 @@ use seedbed_api::{ApiError, JoinEnd, JoinOffer, JoinProof, JoinRequest, PeerInfo
 use seedbed_client::fingerprint;
 use seedbed_kinds as kinds;
 use seedbed_kinds::member::{Member, id_of};
+use seedbed_kinds::records::join_password::JoinPassword;
 use seedbed_kinds::secrets::placeholder::DUMPED;
 use seedbed_model::{
     Change, Key, Level, MemberId, MemberName, Object, Phase, PlacementPolicy, Put, Secret, Stage, Write,
@@ -27,6 +29,10 @@ use seedbed_service::objects::records;
 use seedbed_service::replica::Replica;
 use seedbed_service::server::ServerCore;
 use seedbed_store::{Peer, Store};
+
+/// The refusal for a joiner with a password. That of a list ends when all of its members have joined.
+pub const NO_PASSWORD: &str =
+    "the cluster has no trust password, and awaits no listed member: get a token with `seedbed cluster add NAME`";
 
 /// Undoes a join unless it was committed, and returns which of the two it is. Both outcomes are final. `may` tells by
 /// the record whether the join belongs to the caller; for others it counts as undone.
@@ -71,9 +77,22 @@ pub fn joiner_fingerprint(caller: &Caller, request: &JoinRequest) -> Result<Stri
     if is_own { Ok(given) } else { Err(ApiError::forbidden()) }
 }
 
-pub fn stored_password(replica: &Replica) -> Result<Option<String>, ApiError> {
+/// The password with which machines join.
+pub struct StoredPassword {
+    pub hash: String,
+    /// The only members that it admits; `None` for the trust password, which admits any.
+    awaited: Option<BTreeSet<MemberName>>,
+}
+
+/// The trust password, or else the one of the list that has formed the cluster.
+pub fn stored_password(replica: &Replica) -> Result<Option<StoredPassword>, ApiError> {
     let config = configuration(replica, &replica.node().name)?;
-    Ok(config.value(kinds::server::TRUST_PASSWORD).map(str::to_owned))
+    if let Some(hash) = config.value(kinds::server::TRUST_PASSWORD) {
+        return Ok(Some(StoredPassword { hash: hash.to_owned(), awaited: None }));
+    }
+    let Some(record) = replica.store().get(&JoinPassword::key()).map_err(store_failed)? else { return Ok(None) };
+    let JoinPassword { hash, awaited } = records::typed(&record)?;
+    Ok(Some(StoredPassword { hash, awaited: Some(awaited) }))
 }
 
 pub async fn check_proof(
@@ -85,12 +104,15 @@ pub async fn check_proof(
     match proof {
         JoinProof::Token(secret) => tokens::find(&server.replica, name, secret.reveal()).map(|_| ()),
         JoinProof::Password(given) => {
-            let Some(stored) = stored_password(&server.replica)? else {
-                let text = "the cluster has no trust password: set core.trust_password there, or use a token";
-                return Err(ApiError::forbidden_because(text));
+            let Some(StoredPassword { hash: stored, awaited }) = stored_password(&server.replica)? else {
+                return Err(ApiError::forbidden_because(NO_PASSWORD));
             };
             if !password::is_proven(&stored, &server.credentials.fingerprint()?, joiner, given)? {
                 return Err(ApiError::forbidden_because("the password is not the cluster's trust password"));
+            }
+            if awaited.is_some_and(|awaited| !awaited.contains(name)) {
+                let text = "the password admits each listed member once: get a token with `seedbed cluster add NAME`";
+                return Err(ApiError::forbidden_because(text));
             }
             if server.passwords.fits(&Secret::new(DUMPED), &stored, Requester::Stranger).await? {
                 let text = "the cluster's trust password is the placeholder of a dump: set core.trust_password there";

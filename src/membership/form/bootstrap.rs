@@ -1,20 +1,23 @@
 //! Bootstraps a cluster of this member: one entry names it, enables clustering and contains every declared object.
 
 use crate::cluster::shared_certificate;
+use seedbed_kinds::records::join_password::JoinPassword;
+use seedbed_kinds::server::TRUST_PASSWORD;
 use seedbed_service as service;
+use seedbed_service::cluster::configure::hide_password;
 use seedbed_service::cluster::listen::listen_on;
 use std::sync::Arc;
 
 use super::super::state_dir::DatabaseOwner;
 use super::apply::limit;
-use super::part::MemberFormation;
+use super::part::{FormationRequest, MemberFormation};
 use crate::error::failed;
 use crate::initial_records::{self, Clustering};
 use crate::state::Membership;
 use seedbed_api::{ApiError, InitOutcome, InitReply};
 use seedbed_kinds::member::Member;
 use seedbed_model::{
-    Change, ClusterState, Command, Config, Desired, Expect, Key, MemberName, Reply, Revision, SyncPolicy, Write,
+    Change, ClusterState, Command, Config, Desired, Expect, Key, MemberName, Object, Reply, Revision, SyncPolicy, Write,
 };
 use seedbed_plan::{AcceptedLosses, Context, Mode, Plan, plan};
 use seedbed_reconcile::loss_check;
@@ -31,6 +34,7 @@ struct Founding<'a> {
     desired: &'a Desired,
     /// The certificate of the new cluster.
     shared: &'a Pair,
+    join_password: Option<JoinPassword>,
     by: &'a str,
 }
 
@@ -52,7 +56,8 @@ pub async fn bootstrap(
     service::hide_secrets(server, &mut desired).await?;
     let node = server.replica.node();
     let shared = shared_certificate::new_pair()?;
-    let founding = Founding { part, desired: &desired, shared: &shared, by };
+    let join_password = join_password(server, part, &desired).await?;
+    let founding = Founding { part, desired: &desired, shared: &shared, join_password, by };
     let entry = founding_entry(server, &node, &founding).await?;
     listen_on(server, &listen_keys(&desired, part)).await?;
     membership.dir.set_pair("cluster", Some(&shared)).map_err(failed)?;
@@ -75,15 +80,36 @@ pub async fn bootstrap(
     }
 }
 
+/// What lets the others of the list join, unless the file has a trust password for that.
+async fn join_password(
+    server: &ServerCore,
+    part: &MemberFormation,
+    desired: &Desired,
+) -> Result<Option<JoinPassword>, ApiError> {
+    let FormationRequest::Found(list) = &part.formation else { return Ok(None) };
+    let declared = desired.objects.get(&Key::server()).map(|server| server.spec.config()).unwrap_or_default();
+    if list.password.is_empty() || declared.value(TRUST_PASSWORD).is_some() {
+        return Ok(None);
+    }
+    // It is checked and hashed as a trust password is.
+    let mut config = Config::from([(TRUST_PASSWORD, list.password.reveal())]);
+    hide_password(server, &mut config, &Object::blank(Key::server())).await?;
+    let awaited = list.others.iter().map(|(name, _)| name.clone()).collect();
+    Ok(config.remove(TRUST_PASSWORD).map(|hash| JoinPassword { hash, awaited }))
+}
+
 /// Plans and checks the entry on the present state.
 async fn founding_entry(
     server: &ServerCore,
     node: &LocalMember,
     founding: &Founding<'_>,
 ) -> Result<FoundingEntry, ApiError> {
-    let Founding { part, desired, shared, by } = *founding;
+    let Founding { part, desired, shared, by, .. } = *founding;
     let state = node.store.state().map_err(store_failed)?;
-    let naming = naming(server, part, node, (&state, shared), by)?;
+    let mut naming = naming(server, part, node, (&state, shared), by)?;
+    if let Some(password) = &founding.join_password {
+        naming.changes.push(records::record(JoinPassword::key(), records::spec_of(password)?));
+    }
     let (plan, losses) = dry_run(server, part, desired, state, &naming)?;
     if let Command::Write(write) = plan.write(String::new(), naming.at, String::new()) {
         service::commit::host_check::check_founder(server, &part.name, &write.changes).await?;

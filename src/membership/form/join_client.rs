@@ -71,8 +71,7 @@ async fn connect(
         Credential::Token(secret) => (None, JoinProof::Token(secret.clone())),
         Credential::Password(password) => {
             if challenge.parameters.is_empty() {
-                let text = "the cluster has no trust password: set core.trust_password there, or use a token";
-                return Err(ApiError::bad_request(text));
+                return Err(ApiError::bad_request(crate::cluster::join::NO_PASSWORD));
             }
             let keys = passwords.keys(password, &challenge.parameters).await?;
             let proof = JoinProof::Password(keys.proof(&cluster, &joiner));

@@ -48,14 +48,7 @@ pub async fn init(membership: &Arc<Membership>, request: InitRequest, by: &str) 
         return again(server, &part, desired, by, timeout_ms).await;
     }
     let formation = match part.formation.clone() {
-        FormationRequest::Found(list) => {
-            let password = list.password.clone();
-            let formation = found::decide(list, new_cluster, &server.credentials.identity()?).await?;
-            if matches!(formation, FormationRequest::Bootstrap) {
-                part::set_password(&mut desired, &password);
-            }
-            formation
-        }
+        FormationRequest::Found(list) => found::decide(list, new_cluster, &server.credentials.identity()?).await?,
         formation @ (FormationRequest::Bootstrap | FormationRequest::Join(_)) => formation,
     };
     if !new_cluster && !matches!(formation, FormationRequest::Join(_)) {

@@ -1,7 +1,6 @@
 //! The part of a `cluster` section that concerns the member that reads it.
 
 use seedbed_api::{ApiError, ClusterSection, DeclaredMember, JoinToken, MemberConfigKey};
-use seedbed_kinds::server::TRUST_PASSWORD;
 use seedbed_kinds::token::{admits, is_pattern};
 use seedbed_model::{Config, Desired, Key, MemberName, Secret, is_wildcard, split_address, suggest};
 use seedbed_model::{is_same_address, with_port};
@@ -95,16 +94,6 @@ impl MemberFormation {
             let declared = desired.objects.entry(Key::new(&entry.entity, &entry.name)).or_default();
             declared.here.insert(entry.key.clone(), entry.value.clone());
         }
-    }
-}
-
-/// Sets the trust password of the cluster to the one with which the others of the list join, unless the file sets it.
-pub fn set_password(desired: &mut Desired, password: &Secret) {
-    let server = desired.objects.entry(Key::server()).or_default();
-    let mut config = server.spec.config();
-    if !password.is_empty() && config.value(TRUST_PASSWORD).is_none() {
-        config.insert(TRUST_PASSWORD.to_owned(), password.reveal().to_owned());
-        server.spec.set_config(&config);
     }
 }
 

@@ -32,7 +32,7 @@ use seedbed_service::wire::parse;
 /// `GET /internal/cluster/challenge`: the parameters for a proof. They are public.
 pub async fn challenge(State(server): State<Arc<ServerCore>>) -> ApiResult {
     let stored = stored_password(&server.replica)?;
-    let parameters = stored.as_deref().map(password::challenge).transpose()?.unwrap_or_default();
+    let parameters = stored.map(|stored| password::challenge(&stored.hash)).transpose()?.unwrap_or_default();
     ApiResponse::of(&JoinChallenge { enabled: server.replica.is_clustered()?, parameters })
 }
 
@@ -63,7 +63,7 @@ pub async fn hello(
     }
     let proof = match (&proof, stored_password(&server.replica)?) {
         (JoinProof::Password(_), Some(stored)) => {
-            password::server_proof(&stored, &server.credentials.fingerprint()?, &joiner)?
+            password::server_proof(&stored.hash, &server.credentials.fingerprint()?, &joiner)?
         }
         (JoinProof::Password(_) | JoinProof::Token(_), _) => Secret::default(),
     };

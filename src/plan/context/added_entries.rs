@@ -1,6 +1,7 @@
-//! What a rollback has to remove by name. The earlier declaration is not enough: a merge stores none and removes
-//! nothing, and a secret stays when it is left out.
+//! What a rollback has to remove by name. The earlier declaration is not enough: what a merge has
+//! added stays when it is left out.
 
+use crate::diff::merged_values;
 use seedbed_kinds::data::DataId;
 use seedbed_kinds::instance::service::{AFTER, FILES, HEALTH};
 use seedbed_model::{PriorAction, PriorObject, Put, Spec};
@@ -40,8 +41,8 @@ impl AddedEntry {
     /// The action of the row for what a write adds to a `stored` spec, unless its stored declaration will tell that.
     pub fn action(stored: &Spec, put: &Put) -> Option<PriorAction> {
         // A rename by hand drops the declaration of an instance or a volume.
-        let lasting = put.applied.as_ref().filter(|_| !DataId::applies_to(&put.key));
-        let is_undeclared = |it: &Self| !lasting.is_some_and(|declared| it.is_in(declared));
+        let lasting = put.applied.as_ref().filter(|_| !DataId::applies_to(&put.key)).and_then(merged_values::without);
+        let is_undeclared = |it: &Self| !lasting.as_ref().is_some_and(|declared| it.is_in(declared));
         let paths = Vec::from_iter(Self::all(stored, &put.spec).into_iter().filter(is_undeclared).map(|it| it.0));
         (!paths.is_empty()).then_some(PriorAction::Added(paths))
     }

@@ -1,30 +1,47 @@
 //! What an object remembers of its declaration.
 
-use super::merge::is_unset;
-use super::placement::DeclaredConfigs;
-use crate::context::Mode;
-use seedbed_kinds::directives::{self, IMAGE, PRUNE, REBUILD, REBUILD_ON, RENAMED_FROM, RESTART, SECRETS};
-use seedbed_kinds::{self as kinds, secrets};
-use seedbed_model::{CollectMap as _, Declared, Key, MemberName, Object, Spec};
+use super::declared_configs::DeclaredConfigs;
+use super::merge::keep_left_out;
+use super::merged_values::{self, Merge};
+use super::placement::reader;
+use super::unset::is_unset;
+use crate::context::{HostedBy, Mode, PlanInput};
+use crate::rules::ownership;
+use seedbed_kinds::directives::{self, IMAGE, MERGED, PRUNE, REBUILD, REBUILD_ON, RENAMED_FROM, RESTART, SECRETS};
+use seedbed_kinds::secrets;
+use seedbed_model::{ApplyMode, CollectMap as _, Declared, Key, Object, Spec};
 
-/// The declaration to store; `None` keeps the stored one.
+/// What an object is to remember; `None` keeps what it has. `result` is its spec after the plan.
 pub fn applied(
     key: &Key,
-    declared: &Declared,
-    (stored, mode): (Option<&Object>, Mode),
+    (declared, result): (&Declared, &Spec),
     owned: &DeclaredConfigs,
+    input: &PlanInput<'_>,
 ) -> Option<Spec> {
-    // Members that join later need the rule for every member, also that of a preseed.
-    let is_chosen = kinds::of(key).is_some_and(|kind| kind.placement_policy().is_chosen());
-    let has_rule = !is_chosen && owned.members.contains_key(MemberName::EVERY);
-    if mode == Mode::Merge && !(has_rule && stored.is_none()) {
-        return with_directives(key, &declared.spec, stored);
+    let stored = input.state.get(key);
+    if ownership::mode(declared, input.context.mode) == Mode::Declarative {
+        return Some(declaration(key, declared, stored, owned));
     }
+    let with_directives = with_directives(key, &declared.spec, stored);
+    // The inventory of an LXD or Incus has the digests of merged values. Drift is compared with a record, and leaves it as it is.
+    if input.hosts == HostedBy::Lxd || input.context.sync_policy.is_none() {
+        return with_directives;
+    }
+    let mut applied = with_directives.or_else(|| stored?.applied.clone()).unwrap_or_default();
+    let is_whole = input.context.source().is_some() || declared.policy.apply == Some(ApplyMode::Merge);
+    Merge { declared, result, reader: &reader(input), is_whole }.record_in(&mut applied);
+    Some(applied)
+}
+
+fn declaration(key: &Key, declared: &Declared, stored: Option<&Object>, owned: &DeclaredConfigs) -> Spec {
     // A rename is done once, and may leave the manifest afterwards without a change.
     let is_kept = |field: &str| field != RENAMED_FROM || !directives::has(key, field);
-    let fields = declared.spec.0.iter().filter(|(field, value)| !is_unset(value) && is_kept(field));
+    let fields = declared.spec.0.iter().filter(|(field, value)| !is_unset(value) && is_kept(field) || *field == MERGED);
     let mut applied = Spec(fields.map(|(field, value)| (field.clone(), value.clone())).collect_map());
     owned.write(&mut applied);
+    if let Some(last) = stored.and_then(merged_values::declaration) {
+        keep_left_out(&mut applied, &last, declared);
+    }
     // A value that came from a copy or a snapshot stays, and so does its mark.
     if let Some((stored, last)) = stored.and_then(|it| Some((&it.spec, it.applied.as_ref()?))) {
         let has = |spec: &Spec, name: &str| secrets::take(&mut spec.clone(), name).is_some();
@@ -35,7 +52,7 @@ pub fn applied(
                 .map(str::to_owned),
         );
     }
-    Some(applied)
+    applied
 }
 
 /// The declaration to store for an object whose content stays. `prune` follows the manifest, like the `delete` that it limits.

@@ -5,9 +5,8 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 use serde_json::{Map, Value};
 
+use super::declared_configs::{APPLIED_HERE, APPLIED_MEMBERS, DeclaredConfigs, is_of_members};
 use super::fields::{between, between_configs};
-use super::merge::{APPLIED_HERE, APPLIED_MEMBERS, is_of_members};
-use super::placement::DeclaredConfigs;
 use crate::change::{FieldChange, PlannedChange};
 use crate::secrets;
 use seedbed_kinds::directives;

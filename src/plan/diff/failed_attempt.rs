@@ -3,6 +3,7 @@
 //! A preseed only adds keys, and leaves no declaration from which a later apply could tell that one was removed. The key that
 //! has caused the failure would stay for ever.
 
+use super::merged_values;
 use crate::context::{HostedBy, Mode, PlanInput};
 use crate::rules::ownership;
 use seedbed_kinds::data::holds_data;
@@ -32,7 +33,8 @@ pub fn is_replaced_on(member: &MemberName, stored: &Object, declared: &Declared,
 
 /// With a stored declaration, the three-way merge removes the keys, and keeps those that somebody has set as a repair.
 fn is_correction(stored: &Object, declared: &Declared, input: &PlanInput<'_>) -> bool {
-    let is_first = stored.applied.is_none() && ownership::mode(declared, input.context.mode) == Mode::Declarative;
+    let is_first =
+        !merged_values::is_declared(stored) && ownership::mode(declared, input.context.mode) == Mode::Declarative;
     input.hosts == HostedBy::Seedbed
         && stored.placement_policy == PlacementPolicy::Everywhere
         && input.explicit.contains(&stored.key)

@@ -8,10 +8,10 @@ use serde_json::{Map, Value};
 use crate::change::FieldChange;
 use crate::{masked_text, secrets};
 use seedbed_kinds::follow_up::FOLLOW_UP;
+use seedbed_kinds::instance::Instance;
 use seedbed_kinds::server::MASK_ENVIRONMENT;
-use seedbed_kinds::tables::key_table::is_secret_key;
 use seedbed_kinds::tables::value::read_bool;
-use seedbed_kinds::{self as kinds, directives};
+use seedbed_kinds::{self as kinds, Resource as _, directives};
 use seedbed_model::{
     ApplyMode, ClusterState, CollectMap as _, Config, FieldPath, Key, Management, Object, Policy, Spec,
 };
@@ -49,21 +49,20 @@ pub fn reveal(key: &Key, fields: &mut [FieldChange], before: Option<&Spec>, afte
     }
 }
 
-/// Unmasks the environment variables that neither their names nor their values show to be secret, unless the cluster has
+/// Unmasks the environment variables that manifests have in plain text, and that do not look like secrets, unless the cluster has
 /// `core.mask_environment`. The caller masks those that are listed under `secrets` afterwards.
-pub fn show_environment(fields: &mut [FieldChange], before: Option<&Spec>, after: &Spec, state: &ClusterState) {
+pub fn show_environment(fields: &mut [FieldChange], before: Option<&Object>, after: &Spec, state: &ClusterState) {
     let value =
         |spec: &Spec, key: &str| Some(spec.0.get("config")?.get(key)?.as_str().filter(|it| !it.is_empty())?.to_owned());
     if state.get(&Key::server()).and_then(|it| read_bool(&value(&it.spec, MASK_ENVIRONMENT)?)) == Some(true) {
         return;
     }
-    for field in fields.iter_mut().filter(|field| is_variable(&field.path) && !is_secret_key(field.path.as_str())) {
+    for field in fields.iter_mut().filter(|field| is_variable(&field.path)) {
         let key = field.path.short();
-        let (old, new) = (before.and_then(|before| value(before, key)), value(after, key));
-        let may_be_secret = |text: &String| {
-            masked_text::has_credentials(text) || masked_text::has_inline_secret(text) || text.contains('\n')
-        };
-        if !old.iter().chain(&new).any(may_be_secret) {
+        let (old, new) = (before.and_then(|before| value(&before.spec, key)), value(after, key));
+        let was_declared = old.is_none() || old == before.and_then(|before| value(before.applied.as_ref()?, key));
+        let may_be_secret = |text: &String| masked_text::may_be_secret(Instance::KIND, field.path.as_str(), text);
+        if was_declared && !old.iter().chain(&new).any(may_be_secret) {
             (field.before, field.after, field.secret) = (old, new, false);
         }
     }
@@ -125,8 +124,8 @@ fn changes(
         };
         let mut field =
             FieldChange { computed: computed.contains(path), ..FieldChange::at(path.clone(), before, after) };
-        let has_secret = field.before.iter().chain(&field.after).any(|value| masked_text::has_inline_secret(value));
-        if has_secret || kinds::is_secret(key.kind.as_str(), path.as_str()) || is_own && is_variable(path) {
+        let may_be_secret = |value: &String| masked_text::may_be_secret(key.kind.as_str(), path.as_str(), value);
+        if field.before.iter().chain(&field.after).any(may_be_secret) || is_own && is_variable(path) {
             field.mask();
         }
         field

@@ -6,8 +6,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::{Map, Value};
 
-use super::locations;
 use super::merge::{merge_stored, with_absent};
+use super::{locations, merged_values};
 use crate::context::{HostedBy, Mode, WantedObjects};
 use crate::rules::ownership;
 use seedbed_kinds::project::{FEATURES_BY_DEFAULT, Project, with_default_features};
@@ -155,7 +155,8 @@ fn companions(wanted: &WantedObjects<'_>, state: &ClusterState, mode: Mode) -> V
     let one = |(key, declared): (&Key, &Cow<'_, Declared>)| {
         let of = |spec: &Spec| companion(key, spec, wanted, state, mode);
         let (companion, spec) = of(&declared.spec)?;
-        let before = state.get(key).and_then(|stored| of(stored.applied.as_ref()?)).map(|(_, spec)| devices(&spec));
+        let before =
+            state.get(key).and_then(|stored| of(&*merged_values::declaration(stored)?)).map(|(_, spec)| devices(&spec));
         let before = before.filter(|_| ownership::mode(declared, mode) == Mode::Declarative).unwrap_or_default();
         Some((companion, Implied { spec, before, at: declared.at.clone() }))
     };

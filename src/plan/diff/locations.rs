@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeSet;
 
-use super::takeovers;
+use super::{merged_values, takeovers};
 use crate::context::{HostedBy, PlanInput};
 use crate::succession::namesakes::namesakes;
 use seedbed_kinds::tables::shared::is_of_no_member;
@@ -38,7 +38,7 @@ pub fn keys(key: Key, declared: &Declared, (desired, hosts): (&Desired, HostedBy
         members.extend(
             namesakes(&key, declared, state)
                 .into_iter()
-                .filter(|old| is_named || old.applied.is_some())
+                .filter(|old| is_named || merged_values::is_declared(old))
                 .filter_map(|old| old.key.location.clone()),
         );
     }

@@ -4,31 +4,23 @@ use std::borrow::Cow;
 
 use serde_json::{Map, Value};
 
+use super::declared_configs::is_of_members;
+use super::merged_values;
+use super::unset::is_unset;
 use crate::context::Mode;
+use seedbed_kinds::Kind;
 use seedbed_kinds::directives;
 use seedbed_kinds::instance::service::{FILES, HEALTH};
-use seedbed_kinds::tables::key_table::is_secret_key;
-use seedbed_kinds::{Kind, secrets};
-use seedbed_model::{Object, Spec};
+use seedbed_model::{Declared, Object, Spec};
 
-/// The field of [`Object::applied`](seedbed_model::Object::applied) that holds the declared keys of single members. It
-/// is not part of the spec.
-pub const APPLIED_MEMBERS: &str = "members";
-/// The same for keys that were declared without a member's name.
-pub const APPLIED_HERE: &str = "here";
-
-/// Whether a field of [`Object::applied`](seedbed_model::Object::applied) holds declared keys of members. The `members` of a
-/// cluster group are a list, which is a field of its spec.
-pub fn is_of_members(field: &str, value: &Value) -> bool {
-    matches!(field, APPLIED_MEMBERS | APPLIED_HERE) && value.is_object()
-}
+/// The lists that `[]` empties, also if no declaration has filled them.
+const EMPTIED: [&str; 4] = ["ingress", "egress", "ports", "profiles"];
 
 /// The spec after the manifest is applied.
 ///
 /// Empty strings, lists and maps count as undeclared. An empty string in a map unsets the key once; a value that the
 /// system chooses for it afterwards stays. [`Mode::Declarative`] replaces a device as a whole, because a merge by key
-/// could combine `nictype` with `network`, which exclude each other. A secret is not unset here by leaving it out, only by
-/// an empty value: exports contain no secrets, and manifests should not.
+/// could combine `nictype` with `network`, which exclude each other.
 pub fn merge(stored: &Spec, applied: Option<&Spec>, declared: &Spec, mode: Mode) -> Spec {
     let nothing = Map::new();
     let before = applied.filter(|_| mode == Mode::Declarative).map_or(&nothing, |spec| &spec.0);
@@ -57,6 +49,11 @@ pub fn merge(stored: &Spec, applied: Option<&Spec>, declared: &Spec, mode: Mode)
             (Value::Array(_), Some(_)) if is_unset(value) => {
                 merged.insert(field.clone(), value.clone());
             }
+            (Value::Array(_), None)
+                if is_unset(value) && mode == Mode::Declarative && EMPTIED.contains(&field.as_str()) =>
+            {
+                merged.insert(field.clone(), value.clone());
+            }
             (value, Some(was)) if is_unset(value) => remove_previous(&mut merged, field, was),
             // Where nothing is stored, an empty list is not the same as the default: an instance without any profile.
             (Value::Array(_), None) if is_unset(value) => {
@@ -74,29 +71,18 @@ pub fn merge(stored: &Spec, applied: Option<&Spec>, declared: &Spec, mode: Mode)
 /// The spec of a stored object after a manifest declares `declared`, before the system chooses values. Values that it
 /// chose for an earlier declaration are unset together with that declaration.
 pub fn merge_stored(kind: &dyn Kind, stored: &Object, declared: &Spec, mode: Mode) -> Spec {
-    let applied = stored.applied.as_ref().map(|applied| with_filled_in(kind, stored, applied));
-    let mut merged = merge(&stored.spec, applied.as_deref(), declared, mode);
-    // An export of a5b9871b leaves secrets out without listing them, so only one that was listed is unset like any key.
-    for (name, _) in undeclared_secrets(stored, declared, mode).into_iter().filter(|(_, was_marked)| *was_marked) {
-        secrets::take(&mut merged, name);
+    let last = merged_values::declaration(stored);
+    let applied = last.as_deref().map(|applied| with_filled_in(kind, stored, applied));
+    directives::without(&stored.key, merge(&stored.spec, applied.as_deref(), declared, mode))
+}
+
+/// Gives the keys that a declaration leaves out the values that they have in `earlier`.
+pub fn keep_left_out(spec: &mut Spec, earlier: &Spec, declared: &Declared) {
+    let mut kept = earlier.config();
+    kept.retain(|name, _| declared.left_out.contains(name));
+    if !kept.is_empty() {
+        spec.set_config(&kept.overlaid(&spec.config()));
     }
-    directives::without(&stored.key, merged)
-}
-
-/// The stored keys with the name of a secret that have left the declaration of an object, each with whether
-/// the last declaration listed it under `secrets`.
-pub fn undeclared_secrets<'a>(stored: &'a Object, declared: &Spec, mode: Mode) -> Vec<(&'a str, bool)> {
-    let applied = stored.applied.as_ref().filter(|_| mode == Mode::Declarative);
-    let Some(applied) = applied else { return Vec::new() };
-    let has = |spec: &Spec, key: &str| spec.config_entries().any(|(it, _)| it == key);
-    let marks = |spec: &Spec, key: &str| secrets::marked(spec).any(|it| it == key);
-    let named = applied.config_entries().map(|(key, _)| key).filter(|key| is_secret_key(key) && has(&stored.spec, key));
-    named.filter(|key| !has(declared, key) && !marks(declared, key)).map(|key| (key, marks(applied, key))).collect()
-}
-
-/// Whether an entry of a map is a secret. A device may have the name of one.
-fn is_secret(key: &str, value: &Value) -> bool {
-    value.is_string() && is_secret_key(key)
 }
 
 fn with_filled_in<'a>(kind: &dyn Kind, stored: &Object, applied: &'a Spec) -> Cow<'a, Spec> {
@@ -116,25 +102,13 @@ fn with_filled_in<'a>(kind: &dyn Kind, stored: &Object, applied: &'a Spec) -> Co
     Cow::Owned(applied)
 }
 
-/// Whether a value counts as undeclared.
-pub fn is_unset(value: &Value) -> bool {
-    match value {
-        Value::Null => true,
-        Value::Bool(flag) => !flag,
-        Value::Number(number) => number.as_u64() == Some(0),
-        Value::String(text) => text.is_empty(),
-        Value::Array(items) => items.is_empty(),
-        Value::Object(map) => map.is_empty(),
-    }
-}
-
 fn merge_map(
     mut base: Map<String, Value>,
     was: &Map<String, Value>,
     declared: &Map<String, Value>,
     mode: Mode,
 ) -> Map<String, Value> {
-    for (key, _) in was.iter().filter(|(key, value)| !declared.contains_key(*key) && !is_secret(key, value)) {
+    for (key, _) in was.iter().filter(|(key, _)| !declared.contains_key(*key)) {
         base.remove(key);
     }
     for (key, value) in declared {
@@ -160,9 +134,7 @@ fn merge_map(
 fn remove_previous(merged: &mut Map<String, Value>, field: &str, was: &Value) {
     match (merged.get_mut(field), was) {
         (Some(Value::Object(map)), Value::Object(was)) => {
-            for (key, _) in was.iter().filter(|(key, value)| !is_secret(key, value)) {
-                map.remove(key);
-            }
+            map.retain(|key, _| !was.contains_key(key));
         }
         (Some(_), Value::Object(_)) | (None, _) => {}
         (Some(_), _) => {

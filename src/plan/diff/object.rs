@@ -59,11 +59,12 @@ pub fn change(
     let (mode, declared) = (ownership::mode(declared, input.context.mode), &*secrets::completed(declared, stored));
     let diff = ObjectDiff { kind, key, declared, stored, input, mode, management };
     diff.reject_any(secrets::unresolved(&declared.spec))?;
+    diff.reject_any(secrets::forgotten_variables(declared, stored.filter(|_| input.context.sync_policy.is_some())))?;
     diff.reject_any(grant::ungranted(key, declared, input))?;
     let (mut spec, computed) = diff.spec(draft, rng).map_err(|problems| diff.findings(problems))?;
     stored.into_iter().for_each(|stored| turns::defer_rebuild(&mut spec, stored, &declared.spec));
     diff.reject_any(grant::ungranted_effects(key, declared, &spec, input))?;
-    diff.reject_any(grant::reserved_for_users(kind, stored, &spec, input))?;
+    diff.reject_any(grant::reserved_for_users(kind, key, &spec, input))?;
     let placed = place(kind, key, &spec, declared, stored, input, draft)?;
     let must_stay = diff.relocate(&mut spec, &placed);
     if stored.is_some_and(|stored| stored.is_lost() && !stored.is_moving()) && !placed.placements.is_empty() {
@@ -73,7 +74,7 @@ pub fn change(
     if stored.is_some_and(|stored| placed.leaves(stored).is_some()) {
         draft.move_to(key, &placed.placements);
     }
-    let applied = applied(key, declared, (stored, mode), &placed.declared);
+    let applied = applied(key, (declared, &spec), &placed.declared, input);
     let Some(action) = diff.action(&spec, &placed, &applied) else {
         return Ok(stored
             .filter(|stored| stored.is_lost())
@@ -310,7 +311,7 @@ impl ObjectDiff<'_> {
         let mut all = fields::between(self.key, before, spec, computed);
         // The history of an LXD or Incus is stored where its other clients can read it.
         if self.input.hosts == HostedBy::Seedbed {
-            fields::show_environment(&mut all, before, spec, self.input.state);
+            fields::show_environment(&mut all, self.stored, spec, self.input.state);
         }
         secrets::mask(
             &mut all,

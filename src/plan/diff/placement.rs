@@ -2,12 +2,10 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use serde_json::{Map, Value};
-
-use super::failed_attempt;
-use super::merge::{APPLIED_HERE, APPLIED_MEMBERS};
+use super::declared_configs::{ADDRESSES, DeclaredConfigs};
 use super::projected::Projected;
 use super::subject::ObjectFinding;
+use super::{failed_attempt, merged_values};
 use crate::context::{Mode, PlanInput};
 use crate::rules::ownership;
 use crate::scheduler::{self, SchedulerInput};
@@ -15,12 +13,8 @@ use seedbed_kinds::exclusive;
 use seedbed_kinds::tables::key_table::{self, Edit};
 use seedbed_kinds::{self as kinds, Kind};
 use seedbed_model::{
-    Code, CollectMap as _, Config, Declared, Finding, Generation, Key, MemberName, Object, Placement, PlacementPolicy,
-    Spec, decode, own_of,
+    Code, Config, Declared, Finding, Generation, Key, MemberName, Object, Placement, PlacementPolicy, Spec,
 };
-
-/// Keys without which a member would become unreachable. A manifest that leaves them out does not unset them.
-const KEPT: [&str; 2] = ["cluster.https_address", "core.https_address"];
 
 /// The placements of an object, and the declaration of each member.
 pub struct Placed {
@@ -35,15 +29,6 @@ impl Placed {
     pub fn leaves<'a>(&self, stored: &'a Object) -> Option<&'a MemberName> {
         stored.assigned().map(|(member, _)| member).find(|member| !self.placements.contains_key(*member))
     }
-}
-
-/// Member-specific keys as they were declared.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct DeclaredConfigs {
-    /// Keys under the name of their member.
-    pub members: BTreeMap<MemberName, Config>,
-    /// Keys without a member's name, by the member that read the file.
-    pub here: BTreeMap<MemberName, Config>,
 }
 
 /// Chooses the placements of an object.
@@ -62,7 +47,7 @@ pub fn place(
         return Ok(Placed { placements: BTreeMap::new(), declared: DeclaredConfigs::default() });
     }
     let entities = kind.entities(spec);
-    let before = stored.map(|object| DeclaredConfigs::read(object.applied.as_ref())).unwrap_or_default();
+    let before = stored.map(merged_values::declared_configs).unwrap_or_default();
     let mut findings = unknown_members(key, declared, stored, input);
     let reader = reader(input);
     findings.extend(ambiguous_key(kind, (key, &entities), declared, stored, input, &reader));
@@ -82,6 +67,7 @@ pub fn place(
         } else if let Some(stored) = stored.filter(|_| exclusive::is_exclusive(&declared.spec)) {
             previous = undeclared_keys(stored, &member, &before).overlaid(&previous);
         }
+        previous.retain(|name, _| !declared.left_out.contains(name));
         let kept = stored.filter(|stored| !failed_attempt::is_replaced_on(&member, stored, declared, input));
         let placement = kept.and_then(|object| object.placements.get(&member));
         let held = placement.map(|placement| StoredConfig::of(kind, (key, &entities), placement));
@@ -95,7 +81,7 @@ pub fn place(
 pub fn kept_addresses(input: &PlanInput<'_>) -> Vec<Finding> {
     let key = Key::server();
     let (Some(stored), Some(declared)) = (input.state.get(&key), input.wanted.get(&key)) else { return Vec::new() };
-    let (before, reader) = (DeclaredConfigs::read(stored.applied.as_ref()), reader(input));
+    let (before, reader) = (merged_values::declared_configs(stored), reader(input));
     let mut warnings = Vec::new();
     for (member, placement) in stored.placements.iter().filter(|_| input.context.mode == Mode::Declarative) {
         let (mut earlier, mut now) = (before.own(member), declared.own(member));
@@ -103,7 +89,8 @@ pub fn kept_addresses(input: &PlanInput<'_>) -> Vec<Finding> {
             earlier.extend(before.here.get(member).cloned().unwrap_or_default().0);
             now.extend(declared.here.0.clone());
         }
-        for name in KEPT.into_iter().filter(|name| earlier.value(name).is_some() && !now.contains_key(*name)) {
+        earlier.retain(|name, _| !declared.left_out.contains(name));
+        for name in ADDRESSES.into_iter().filter(|name| earlier.value(name).is_some() && !now.contains_key(*name)) {
             let Some(value) = placement.config.value(name) else { continue };
             let text =
                 format!("`{name}` is no longer declared, but stays {value} on {member}, so that it remains reachable");
@@ -236,7 +223,7 @@ fn is_fixed(entities: &[&str], name: &str) -> bool {
 fn keys(entities: &[&str], held: Option<&StoredConfig<'_>>, previous: &Config, desired: &Config) -> Config {
     let mut config = held.map(|held| held.config.clone()).unwrap_or_default();
     let is_created = held.is_some_and(|held| held.declared.is_some());
-    let stays = |name: &str| KEPT.contains(&name) || (is_created && is_fixed(entities, name));
+    let stays = |name: &str| ADDRESSES.contains(&name) || held.is_some_and(|held| held.settled.contains(&name));
     for name in previous.keys().filter(|name| !desired.contains_key(*name) && !stays(name)) {
         config.remove(name);
     }
@@ -282,49 +269,4 @@ impl<'a> StoredConfig<'a> {
         all.into_iter().flatten().any(|config| config.get(name).is_some_and(|held| held == value))
             || (value.is_empty() && (self.config.value(name).is_none() || self.settled.contains(&name)))
     }
-}
-
-impl DeclaredConfigs {
-    /// The member-specific keys of the last applied declaration.
-    pub fn read(applied: Option<&Spec>) -> Self {
-        let map = |field: &str| {
-            let value = applied.and_then(|spec| spec.0.get(field)).cloned().unwrap_or(Value::Null);
-            // The value was written by `write`; anything else counts as no declaration.
-            decode::value(&value).unwrap_or_default()
-        };
-        Self { members: map(APPLIED_MEMBERS), here: map(APPLIED_HERE) }
-    }
-
-    /// The declared keys of one member, including those of every member.
-    pub fn own(&self, member: &MemberName) -> Config {
-        own_of(&self.members, member)
-    }
-
-    /// Adds the declaration to a spec that becomes [`Object::applied`].
-    pub fn write(&self, applied: &mut Spec) {
-        for (field, configs) in [(APPLIED_MEMBERS, &self.members), (APPLIED_HERE, &self.here)] {
-            let texts = |config: &Config| -> Map<String, Value> {
-                config.iter().map(|(key, value)| (key.clone(), Value::String(value.clone()))).collect_map()
-            };
-            let map: Map<String, Value> =
-                configs.iter().map(|(member, config)| (member.0.clone(), Value::Object(texts(config)))).collect_map();
-            if !map.is_empty() {
-                applied.0.insert(field.to_owned(), Value::Object(map));
-            }
-        }
-    }
-
-    // The declarations of other members' files stay, because each member may have a file of its own.
-    fn updated(mut self, declared: &Declared, reader: &MemberName) -> Self {
-        self.members = declared.members.iter().filter(|(_, config)| !config.is_empty()).map(cloned_entry).collect_map();
-        self.here.remove(reader);
-        if !declared.here.is_empty() {
-            self.here.insert(reader.clone(), declared.here.clone());
-        }
-        self
-    }
-}
-
-fn cloned_entry((member, config): (&MemberName, &Config)) -> (MemberName, Config) {
-    (member.clone(), config.clone())
 }

@@ -1,7 +1,8 @@
 //! The entry that renames a member everywhere.
 
 use super::put::as_stored;
-use crate::diff::placement::DeclaredConfigs;
+use crate::diff::declared_configs::DeclaredConfigs;
+use crate::diff::merged_values;
 use crate::rollback::history::spec_of;
 use seedbed_kinds as kinds;
 use seedbed_kinds::data;
@@ -80,7 +81,10 @@ pub fn redeclared(object: &Object, from: &MemberName, to: &MemberName) -> Put {
         }
     }
     let mut applied = object.applied.clone();
-    applied.iter_mut().for_each(|applied| declared.write(applied));
+    if let Some(applied) = &mut applied {
+        declared.write(applied);
+        merged_values::rename_member(applied, from, to);
+    }
     Put { applied, ..as_stored(object) }
 }
 

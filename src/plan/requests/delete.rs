@@ -10,7 +10,7 @@ use serde_json::Value;
 use super::messages::Messages;
 use super::{ApiRequest, Refusal, guard};
 use crate::change::unchanged;
-use crate::diff::placement::DeclaredConfigs;
+use crate::diff::declared_configs::DeclaredConfigs;
 use crate::open_apply::interrupted;
 use crate::rules::{ownership, references};
 use seedbed_kinds::certificate::Certificate;

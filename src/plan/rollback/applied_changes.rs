@@ -68,7 +68,7 @@ pub fn changes(
         let spec = &is.map(|object| edits.undone(was, object)).unwrap_or_default();
         let mut fields =
             if done.action == PriorAction::Rename { Vec::new() } else { fields::between(key, old, spec, &[]) };
-        fields::show_environment(&mut fields, old, spec, state);
+        fields::show_environment(&mut fields, was, spec, state);
         // A key that was marked later has been as secret before.
         secrets::mask(
             &mut fields,

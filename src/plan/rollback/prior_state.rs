@@ -12,7 +12,7 @@ use crate::export::declare;
 use crate::kept::roots::replacing_declaration;
 use crate::rules::order::order;
 use crate::succession::earlier_name;
-use seedbed_kinds::certificate::is_for_plans;
+use seedbed_kinds::certificate::is_certificate;
 use seedbed_kinds::data::{DataId, holds_data};
 use seedbed_kinds::directives::{self, IMAGE, PRUNE, REBUILD, RENAMED_FROM, RESTART, SECRETS, SPREAD};
 use seedbed_kinds::follow_up::InstanceTurn;
@@ -219,7 +219,7 @@ impl PriorState {
         let new = self.objects.iter().filter(|(_, object)| object.is_none()).map(|(key, _)| key).filter(exists);
         // Companions are deleted together with their object, and records of the cluster stay.
         let goes_by_itself = |key: &&Key| {
-            let is_revocable = state.get(key).is_some_and(|object| is_for_plans(key, &object.spec));
+            let is_revocable = is_certificate(key);
             let stays = kinds::of(key).is_some_and(|kind| kind.handling().prune == Prune::Never) && !is_revocable;
             kinds::is_permanent(key) || stays
         };

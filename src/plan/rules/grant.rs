@@ -3,11 +3,12 @@
 use super::ownership;
 use crate::context::{HostedBy, Mode, PlanInput};
 use crate::diff::implied::{features, stored_features};
+use seedbed_kinds::certificate::{is_certificate, is_for_plans};
 use seedbed_kinds::host_access::{self, HostAccess};
 use seedbed_kinds::source::SourceKind;
 use seedbed_kinds::tables::grant;
 use seedbed_kinds::{self as kinds, Kind, Problem, Resource as _};
-use seedbed_model::{ApplyMode, Code, Declared, Finding, Key, Object, Spec, suggest};
+use seedbed_model::{ApplyMode, Code, Declared, Finding, Key, Spec, suggest};
 
 /// Everything in a declared object that exceeds the grant of this plan's source.
 pub fn ungranted(key: &Key, declared: &Declared, input: &PlanInput<'_>) -> Vec<Problem> {
@@ -111,14 +112,15 @@ fn unless_granted(input: &PlanInput<'_>, required: impl FnOnce() -> Vec<Problem>
 }
 
 /// The reasons why no source may change the object in this way; empty when a user applies the plan.
-pub fn reserved_for_users(
-    kind: &dyn Kind,
-    stored: Option<&Object>,
-    spec: &Spec,
-    input: &PlanInput<'_>,
-) -> Vec<Problem> {
-    match input.context.source() {
-        Some(_) => kind.beyond_sources(stored.map(|object| &object.spec), spec),
-        None => Vec::new(),
+pub fn reserved_for_users(kind: &dyn Kind, key: &Key, spec: &Spec, input: &PlanInput<'_>) -> Vec<Problem> {
+    if input.context.source().is_none() {
+        return Vec::new();
     }
+    let mut problems = kind.beyond_sources(input.state.get(key).map(|object| &object.spec), spec);
+    if input.hosts == HostedBy::Seedbed && is_certificate(key) && !is_for_plans(key, spec) {
+        let text = "on a Seedbed cluster, a source or a site can trust only certificates of the type `plan`";
+        let help = format!("move the entry into a file of its own, and run: {}", suggest!("apply FILE"));
+        problems.push(Problem::in_value(Code::MissingGrant, &[], text).helping(help));
+    }
+    problems
 }

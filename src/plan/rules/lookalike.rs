@@ -5,8 +5,8 @@ use std::collections::BTreeSet;
 
 use crate::change::{Action, PlannedChange};
 use crate::context::WantedObjects;
+use crate::diff::declared_configs::{APPLIED_HERE, APPLIED_MEMBERS};
 use crate::diff::fields::OWNER;
-use crate::diff::merge::{APPLIED_HERE, APPLIED_MEMBERS};
 use crate::headline::some_of;
 use crate::succession::earlier_name;
 use seedbed_kinds as kinds;
@@ -17,7 +17,8 @@ use seedbed_kinds::instance::service::order::{numbered, unnumbered};
 use seedbed_model::{Change, ClusterState, Code, Finding, Key, Object, Put, Severity, Spec};
 
 /// Declared fields that say nothing of what an object is.
-const INCIDENTAL: [&str; 10] = [
+const INCIDENTAL: [&str; 11] = [
+    seedbed_kinds::directives::MERGED,
     "description",
     "state",
     seedbed_kinds::directives::OWNERSHIP,

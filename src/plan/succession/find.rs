@@ -5,6 +5,7 @@ use std::borrow::Cow;
 use super::namesakes::{named, namesakes};
 use super::successor::{Succession, earlier_name};
 use crate::context::{HostedBy, PlanInput};
+use crate::diff::merged_values;
 use crate::diff::subject::PlanFindings;
 use crate::maintenance::held;
 use crate::rules::{ownership, references};
@@ -66,7 +67,7 @@ fn forwards<'a>(network: &Succession<'_>, input: &PlanInput<'_>, state: &'a Clus
         let (name, listen) = NetworkForward::split(&old.key)?;
         let new = Key { name: NetworkForward::name(&network.new.name, listen), ..old.key.clone() };
         let is_on_it = Key::in_project(Network::KIND, &old.key.project, name) == network.old.key;
-        let follows = !is_foreign(old, input) && (input.wanted.contains_key(&new) || old.applied.is_none());
+        let follows = !is_foreign(old, input) && (input.wanted.contains_key(&new) || !merged_values::is_declared(old));
         (is_on_it && follows && old.phase != Phase::Deleting).then_some(Succession { old, new })
     };
     state.of_kind(NetworkForward::KIND).filter_map(follow).collect()
@@ -108,11 +109,15 @@ fn choose<'a>(
         return Err(Box::new(Finding { severity: Severity::Note, ..note }));
     }
     if !is_named {
-        namesakes.retain(|old| old.applied.is_some() && old.management.source.as_deref() == input.context.source());
-        let unsure = namesakes.first().map(|old| stays(key, old));
+        namesakes.retain(|old| {
+            merged_values::is_declared(old) && old.management.source.as_deref() == input.context.source()
+        });
+        let unsure = namesakes.first().map(|old| empty_twin(key, old));
         namesakes.retain(|old| is_left_behind(old, input));
         if namesakes.is_empty() {
-            return unsure.filter(|_| input.context.sync_policy.is_some()).map_or(Ok(None), |note| Err(Box::new(note)));
+            return unsure
+                .filter(|_| input.context.sync_policy.is_some())
+                .map_or(Ok(None), |error| Err(Box::new(error)));
         }
     }
     let closeness = |old: &&Object| {
@@ -142,10 +147,11 @@ fn is_left_behind(old: &Object, input: &PlanInput<'_>) -> bool {
     input.context.sync_policy.is_some() && (input.context.source().is_some() || users().any(is_declared))
 }
 
-fn stays(new: &Key, old: &Object) -> Finding {
-    let text =
-        format!("{new} begins empty, and {} stays; to move it: renamed_from: {}", old.key, earlier_name(&old.key));
-    Finding { severity: Severity::Note, ..Code::ImpossibleRename.warning(text) }
+fn empty_twin(new: &Key, old: &Object) -> Finding {
+    Code::ImpossibleRename
+        .error(format!("{new} would begin empty, beside {} with its data", old.key))
+        .helping(format!("to move the data, add: renamed_from: {}", earlier_name(&old.key)))
+        .helping("for a second, empty volume, add: renamed_from: \"\"")
 }
 
 /// Why an object cannot be renamed or moved now. Unless it has another owner, that passes by itself.

@@ -144,7 +144,7 @@ impl Groups {
         let mut spec = records::spec_of(&ClusterGroupSpec::default())?;
         if let Some(group) = self.stored(name) {
             records::not_protected(group)?;
-            if group.applied.is_some() || group.management.source.is_some() {
+            if seedbed_plan::is_declared(group) || group.management.source.is_some() {
                 return Err(ApiError::conflict("A manifest declares it under this name: rename it there"));
             }
             expect.push(records::unchanged(group));

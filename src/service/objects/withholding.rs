@@ -14,7 +14,7 @@ use seedbed_kinds::records::history::PriorObjects;
 use seedbed_kinds::secrets::{self, FILES, WITHHELD};
 use seedbed_kinds::source::access;
 use seedbed_model::{ClusterState, Config, Desired, Finding, Key, Object, Spec};
-use seedbed_plan::masked_text::{has_credentials, has_inline_secret, is_user_data, masked};
+use seedbed_plan::masked_text::{has_credentials, has_inline_secret, is_user_data, masked, may_be_secret};
 use seedbed_plan::{not_compared, remove_unusable};
 
 /// In place of what members and sources report, which may quote any value.
@@ -22,6 +22,9 @@ const REPORT: &str = "the details are not shown to this certificate";
 
 /// The fields of records with such reports, or with a digest against which a guess could be checked.
 const REPORT_FIELDS: [&str; 3] = ["message", "error", "digest"];
+
+/// How the path of an environment variable begins.
+const VARIABLE_PATH: &str = "config.environment.";
 
 /// The rules of a cluster.
 #[derive(Clone, Copy, Debug)]
@@ -52,7 +55,10 @@ impl Withholding {
         remove_copies(key, spec);
         management.waves.iter_mut().flat_map(|it| it.kept.values_mut()).for_each(|kept| *kept = Default::default());
         let mut pass = self.pass(key, applied.as_ref());
-        [spec].into_iter().chain(applied).for_each(|spec| pass.spec(spec));
+        let undeclared = undeclared_variables(spec, applied.as_ref());
+        applied.iter_mut().for_each(|applied| pass.spec(applied));
+        pass.marked.extend(undeclared);
+        pass.spec(spec);
         for placement in placements.values_mut() {
             pass.config(&mut placement.config);
             placement.inputs.clear();
@@ -128,8 +134,8 @@ impl WithholdingPass<'_> {
             return None;
         }
         let is_workload = directives::has(self.key, SECRETS);
-        let is_secret_variable = path.starts_with("config.environment.")
-            && (self.rules.masks_environment || has_credentials(text) || text.contains('\n'));
+        let is_secret_variable = path.starts_with(VARIABLE_PATH)
+            && (self.rules.masks_environment || may_be_secret(self.key.kind.as_str(), path, text));
         let is_named = [path, name].iter().any(|it| kinds::is_secret(self.key.kind.as_str(), it));
         let is_of_source = path.split('.').next() == Some(VARIABLES);
         if is_named || is_of_source || is_secret_variable || self.marked.contains(path) {
@@ -156,6 +162,13 @@ impl WithholdingPass<'_> {
         let after = after_credentials?;
         Some(if has_inline_secret(after) { WITHHELD.into() } else { format!("{scheme}://{WITHHELD}@{after}") })
     }
+}
+
+/// The paths of the environment variables whose values no manifest has. Somebody may have set them by hand to keep them out of git.
+fn undeclared_variables(stored: &Spec, declaration: Option<&Spec>) -> Vec<String> {
+    let declared = declaration.map(Spec::config).unwrap_or_default();
+    let others = stored.config_entries().filter(|(name, value)| declared.value(name) != Some(value));
+    others.map(|(name, _)| format!("config.{name}")).filter(|path| path.starts_with(VARIABLE_PATH)).collect()
 }
 
 /// Removes what repeats the values of an object, or of others, where its declaration does not mark them.
@@ -237,6 +250,18 @@ mod tests {
         assert!(note.contains("`user.marked` of instance/a") && !note.contains("user.plain"), "{note}");
         assert_eq!(Some(&desired.objects[&key].spec), stored("instance", &instance("one")).applied.as_ref());
         assert_eq!(RULES.declared(&mut Desired::default(), ClusterState::default()), None);
+    }
+
+    #[test]
+    fn an_environment_variable_is_seen_only_with_the_value_of_its_manifest() {
+        let mut object = Object {
+            spec: spec(&json!({"config": {"environment.A": "open", "environment.B": "hush", "environment.C": "hush"}})),
+            applied: Some(spec(&json!({"config": {"environment.A": "open", "environment.B": "open"}}))),
+            ..Object::blank(Key::new("profile", "a"))
+        };
+        RULES.stored(&mut object);
+        let seen = json!({"environment.A": "open", "environment.B": WITHHELD, "environment.C": WITHHELD});
+        assert_eq!(object.spec.0["config"], seen);
     }
 
     #[test]

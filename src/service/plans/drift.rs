@@ -12,10 +12,10 @@ use crate::server::ServerCore;
 use seedbed_api::{
     ApiError, DriftField, DriftItem, DriftReport, DriftRequest, HostFinding, PendingItem, UnknownMember,
 };
-use seedbed_kinds::{self as kinds, Intent, Work};
+use seedbed_kinds::{self as kinds, Intent, Work, secrets};
 use seedbed_model::{
-    AuditedAction, ChainedEntry, ClusterState, CollectMap as _, ConditionState, FieldPath, Key, MemberName, Object,
-    PartialState, Phase, Placement, PlacementPhase, PlacementPolicy, ReadSet, SyncPolicy,
+    ApplyMode, AuditedAction, ChainedEntry, ClusterState, CollectMap as _, ConditionState, FieldPath, Key, MemberName,
+    Object, PartialState, Phase, Placement, PlacementPhase, PlacementPolicy, ReadSet, SyncPolicy,
 };
 use seedbed_plan::{self as plan, Context, DriftComparison, FieldChange, Mode, PlannedChange, read_set};
 use seedbed_store::{Store, StoreError};
@@ -234,10 +234,18 @@ fn attributed(item: DriftItem, record: Option<&ChainedEntry>) -> DriftItem {
     DriftItem { since, by, revision: Some(record.revision), ..item }
 }
 
-/// Adds declared objects that do not exist: they were removed, or never applied.
+/// Adds the declared objects that were removed, or never applied.
 pub fn add_missing(state: &ClusterState, scope: &DriftScope<'_>, history: &[ChainedEntry], report: &mut DriftReport) {
-    let declared = scope.request.desired.iter().flat_map(|desired| desired.objects.keys());
-    for key in declared.filter(|key| plan::meant(key, state).is_empty()) {
+    let declared = scope.request.desired.iter().flat_map(|desired| &desired.objects);
+    for (key, declared) in declared.filter(|(_, declared)| declared.policy.apply != Some(ApplyMode::Ignore)) {
+        let not_applied = || PendingItem { key: key.clone(), member: None, why: "it was not applied yet".to_owned() };
+        let stored = plan::meant(key, state);
+        if !stored.is_empty() {
+            let is_compared = declared.policy.apply != Some(ApplyMode::IfNotPresent);
+            let has_record = |stored: &Key| state.get(stored).and_then(secrets::declaration).is_some();
+            report.pending.extend((is_compared && !stored.iter().any(has_record)).then(not_applied));
+            continue;
+        }
         let text = key.to_string();
         let last = history.iter().find(|it| it.entry.what.iter().any(|change| change.key == text));
         let is_removed = |it: &&ChainedEntry| {
@@ -248,10 +256,7 @@ pub fn add_missing(state: &ClusterState, scope: &DriftScope<'_>, history: &[Chai
                 let item = item(key, DriftField::Object, Some("there".to_owned()), None, false);
                 report.drift.push(attributed(item, Some(record)));
             }
-            None => {
-                let why = "it was not applied yet".to_owned();
-                report.pending.push(PendingItem { key: key.clone(), member: None, why });
-            }
+            None => report.pending.push(not_applied()),
         }
     }
 }

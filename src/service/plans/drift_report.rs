@@ -7,8 +7,10 @@ use crate::objects::path::ObjectPath;
 use crate::peers::fanout;
 use crate::server::ServerCore;
 use seedbed_api::{ApiError, DRIFT_FORMAT, DriftReport, DriftRequest, HostFinding, internal, paths};
+use seedbed_kinds::project::Project;
 use seedbed_kinds::source::SourceKind;
-use seedbed_model::{Key, MemberName, ProjectName};
+use seedbed_kinds::{Resource as _, effective_key};
+use seedbed_model::{CollectMap as _, Desired, Key, MemberName, ProjectName};
 use seedbed_store::AuditQuery;
 
 /// Makes the report.
@@ -40,12 +42,23 @@ fn check_source(server: &ServerCore, request: &DriftRequest) -> Result<(), ApiEr
     Ok(())
 }
 
+/// A project without a feature declares the objects of the default project.
+fn with_effective_keys(server: &ServerCore, desired: &Desired) -> Result<Desired, ApiError> {
+    let projects = server.replica.store().list(Project::KIND).map_err(store_failed)?;
+    let features = |name: &ProjectName| {
+        projects.iter().find(|project| project.key.name == name.as_str()).map(|project| project.spec.config())
+    };
+    let objects = desired.objects.iter().map(|(key, declared)| (effective_key(key, features), declared.clone()));
+    Ok(Desired { objects: objects.collect_map() })
+}
+
 fn with_hosts(
     server: &ServerCore,
     request: &DriftRequest,
     hosts: Vec<(MemberName, Result<Vec<HostFinding>, String>)>,
 ) -> Result<DriftReport, ApiError> {
-    let scope = DriftScope { request };
+    let desired = request.desired.as_ref().map(|desired| with_effective_keys(server, desired)).transpose()?;
+    let scope = DriftScope { request: &DriftRequest { desired, source: request.source.clone() } };
     let state = scope.read(&server.replica.store()).map_err(store_failed)?;
     let history = server.replica.store().audit(&AuditQuery::default()).map_err(store_failed)?;
     let mut report =

@@ -18,7 +18,7 @@ use crate::server::ServerCore;
 use seedbed_api::{ApiError, ApplyReply, ApplyRequest, PlanRequest};
 use seedbed_kinds::profile::is_heritable;
 use seedbed_manifest::{self as manifest, Source};
-use seedbed_model::{ClusterState, Desired, Key, PartialState, Selection, SyncPolicy};
+use seedbed_model::{ClusterState, Desired, Key, PartialState};
 use seedbed_plan::{Mode, Plan, read_set, users};
 
 /// What applying would do, with the users of everything that changes.
@@ -84,7 +84,7 @@ async fn previewed(
 /// The plan with what this member adds to it, and the bare one without its write.
 async fn compared(server: &ServerCore, request: PlanRequest, sight: Sight) -> Result<(Plan, PlanOnState), ApiError> {
     let PlanRequest { desired, merge, selection, sync_policy, back_to, whole } = request;
-    let (replica, sync_policy) = (&server.replica, of_selection(sync_policy, &selection));
+    let (replica, sync_policy) = (&server.replica, selection.narrow(sync_policy));
     catch_up(replica).await?;
     if let Some(revision) = back_to {
         let (mut plan, state) = blocking::plan(|| history::planned(replica, revision, None)).await?;
@@ -176,7 +176,7 @@ pub async fn apply(
     let outcome = if let Some(revision) = back_to {
         history::apply(server, revision, options, shown).await?
     } else {
-        let sync_policy = of_selection(sync_policy, &selection);
+        let sync_policy = selection.narrow(sync_policy);
         let selected =
             blocking::plan(|| make::selected(replica, desired, &selection, mode(merge), Sight::Whole)).await?;
         let mut desired = selected.desired;
@@ -199,11 +199,6 @@ pub async fn apply(
 /// A plan on an outdated replica may wrongly find nothing to do, so the replica catches up first.
 async fn catch_up(replica: &Replica) -> Result<(), ApiError> {
     replica.store().read_index().await.map(drop).map_err(store_failed)
-}
-
-// Objects outside of the selection are declared nevertheless, so nothing is pruned.
-fn of_selection(sync_policy: SyncPolicy, selection: &Selection) -> SyncPolicy {
-    SyncPolicy { prune: sync_policy.prune.filter(|_| selection.is_everything()), ..sync_policy }
 }
 
 fn mode(merge: bool) -> Mode {

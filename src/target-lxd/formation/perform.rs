@@ -51,7 +51,8 @@ async fn bootstrap(step: &FormationStep, cluster: &Client, pins: &ClusterPins) -
     let member = &step.member;
     let proof = cluster.socket().is_none().then(|| pins.new_proof(cluster)).transpose()?;
     let address = member.value(CLUSTER_KEY).is_none().then(|| member.address.clone());
-    for (key, value) in [(LISTEN_KEY, &step.listen), (CLUSTER_KEY, &address), (PROOF_KEY, &proof)] {
+    listen(step).await?;
+    for (key, value) in [(CLUSTER_KEY, &address), (PROOF_KEY, &proof)] {
         if let Some(value) = value {
             set(cluster, key, value).await?;
         }
@@ -68,9 +69,7 @@ async fn join(step: &FormationStep, cluster: &Client, pins: &ClusterPins) -> For
     remove_proof(cluster, &server).await?;
     let certificate = text(&server["environment"]["certificate"]);
     pins.expect(&member.client, certificate)?;
-    if let Some(listen) = &step.listen {
-        set(&member.client, LISTEN_KEY, listen).await?;
-    }
+    listen(step).await?;
     for zone in step.zones.iter().filter(|zone| !member.snapshot.objects.contains_key(&NetworkZone::key(zone))) {
         let collection = of_collection(&NetworkZone::key(zone), None);
         write(&member.client, Method::POST, &collection, &json!({ "name": zone })).await?;
@@ -96,6 +95,16 @@ async fn join(step: &FormationStep, cluster: &Client, pins: &ClusterPins) -> For
         undo_join(step, cluster).await;
     }
     joined.map_err(|cause| cause.to_string().replace(&token, "(secret)").into())
+}
+
+/// Lets a server listen. LXD stores an address even if it cannot listen on it.
+async fn listen(FormationStep { member, listen, .. }: &FormationStep) -> Result<(), ClientError> {
+    let Some(address) = listen else { return Ok(()) };
+    let outcome = set(&member.client, LISTEN_KEY, address).await;
+    if outcome.is_err() {
+        drop(set(&member.client, LISTEN_KEY, member.value(LISTEN_KEY).unwrap_or_default()).await);
+    }
+    outcome
 }
 
 /// After a failed join, the cluster still trusts the server, and that keeps its addresses. A corrected `address` would be refused.

@@ -151,7 +151,7 @@ fn map_leaves(key: &Key, spec: &Spec, change: &dyn Fn(&[&str], &Value) -> Value)
         map.iter().map(|(name, value)| (name.clone(), changed(&[path, &[name]].concat(), value, change))).collect()
     }
     let field = |(field, value): (&String, &Value)| {
-        let stays = field == IMAGE || directives::has(key, field);
+        let stays = field == IMAGE || directives::has(key, field) || directives::is_provenance(field);
         (field.clone(), if stays { value.clone() } else { changed(&[field], value, change) })
     };
     Spec(spec.0.iter().map(field).collect_map())

@@ -6,7 +6,7 @@ use crate::records::inventory::Inventory;
 use crate::snapshot::guest_files::GuestFiles;
 use crate::{drift, mapping, view};
 use seedbed_api::{DriftRequest, ObjectsReply, RunningStep};
-use seedbed_model::{ClusterState, Desired, Key, Spec};
+use seedbed_model::{ClusterState, Desired, Key, Spec, printable, suggest};
 use seedbed_target::{
     ManualChanges, ProblemList, ServerDrift, TargetCore as _, TargetError, TargetFuture, TargetInspection,
 };
@@ -40,6 +40,12 @@ impl TargetInspection for LxdTarget {
         Box::pin(async move {
             let snapshot = self.link.snapshot().await?;
             let inventory = Inventory::of(&snapshot)?;
+            if let Some(name) = &request.source
+                && inventory.entries().all(|(_, entry)| entry.management.source.as_ref() != Some(name))
+            {
+                let text = format!("no object belongs to a source `{}`: see `{}`", printable(name), suggest!("status"));
+                return Err(TargetError::invalid(text));
+            }
             let applied: Vec<(Key, Spec)> =
                 inventory.entries().filter_map(|(key, entry)| Some((key, entry.last_applied()?))).collect();
             let applied = applied.iter().map(|(key, digests)| (key.clone(), digests)).collect();

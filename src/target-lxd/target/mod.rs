@@ -19,12 +19,8 @@ use seedbed_target::{Capability, OpenTrials, Target, TargetCapabilities, TargetF
 
 pub use server::LxdTarget;
 
-const CAPABILITIES: &[Capability] = &[
-    Capability::FormsFromManifests,
-    Capability::DecidesKeys,
-    Capability::ComparesMergedValues,
-    Capability::ListsDriftWithStatus,
-];
+const CAPABILITIES: &[Capability] =
+    &[Capability::FormsFromManifests, Capability::DecidesKeys, Capability::ListsDriftWithStatus];
 
 impl Target for LxdTarget {
     fn capabilities(&self) -> TargetCapabilities {

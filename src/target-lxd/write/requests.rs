@@ -2,7 +2,7 @@
 
 use bytes::Bytes;
 use hyper::Method;
-use serde_json::Value;
+use serde_json::{Map, Value};
 
 use super::calls::edited;
 use seedbed_api::paths::SERVER;
@@ -47,11 +47,23 @@ pub(super) async fn edit(client: &Client, path: &str, before: &Spec, after: &Spe
     let mut retries = 0;
     loop {
         let now = client.send(Method::GET, path, Bytes::new()).await?;
-        let body = edited(&now.metadata()?, before, after);
+        let held = now.metadata()?;
+        let mut body = edited(&held, before, after);
+        if path.split('?').next() == Some(SERVER) {
+            empty_removed_keys(&mut body, &held);
+        }
         match send(client, Method::PUT, path, &body, now.header("etag")).await {
             Err(error) if error.status() == Some(412) && retries < EDIT_RETRIES => retries += 1,
             outcome => return outcome.map(drop),
         }
+    }
+}
+
+/// A server keeps those of its own `user.*` keys that a `PUT` lacks.
+fn empty_removed_keys(body: &mut Value, held: &Value) {
+    let Some(config) = body.get_mut("config").and_then(Value::as_object_mut) else { return };
+    for name in held["config"].as_object().into_iter().flat_map(Map::keys) {
+        config.entry(name).or_insert_with(|| Value::from(""));
     }
 }
 

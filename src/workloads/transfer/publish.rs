@@ -1,5 +1,7 @@
 //! Images from instances and their snapshots. The member of the instance packs one, and takes it in as if a client had sent it.
 
+use std::path::PathBuf;
+
 use tokio::io::AsyncReadExt as _;
 
 use super::export::compressor;
@@ -11,17 +13,13 @@ use seedbed_api::{ApiError, PublishPost};
 use seedbed_host::archive::Section;
 use seedbed_host::transfer::{ExportMode, VolumeExport};
 use seedbed_host::{DesiredVolume, ImageMetadata, ImagePart};
-use seedbed_kinds::Resource as _;
-use seedbed_kinds::instance::service::files::disk_of;
-use seedbed_kinds::instance::{InstanceSpec, expanded};
-use seedbed_kinds::profile::Profile;
-use seedbed_kinds::project::Project;
-use seedbed_model::{ByteSize, Object, ProjectName, ReadSet, printable};
-use seedbed_service::error::store_failed;
+use seedbed_kinds::instance::InstanceSpec;
+use seedbed_kinds::instance::service::files;
+use seedbed_model::{ByteSize, Object, ProjectName, Spec};
 use seedbed_service::machine::failed;
 use seedbed_service::objects::records::typed;
 use seedbed_service::objects::volume::volume_of;
-use seedbed_service::operations::handle::{OperationHandle, Outcome, with_warnings};
+use seedbed_service::operations::handle::{OperationHandle, Outcome};
 use seedbed_service::server::ServerCore;
 
 const CHUNK_BYTES: usize = 256 << 10;
@@ -34,8 +32,6 @@ pub struct Publication {
     volume: DesiredVolume,
     export: VolumeExport,
     request: ImageRequest,
-    /// That it contains secret files.
-    warning: Option<String>,
 }
 
 impl Publication {
@@ -56,12 +52,7 @@ impl Publication {
             Some(Some(found)) => Section::snapshot("", found.request.to_string()),
             Some(None) => return Err(ApiError::not_found("Instance snapshot not found")),
         };
-        let warning = secret_files(server, instance, &spec)?
-            .map(|paths| format!("an image of {} contains its secret files: {paths}", instance.key));
-        if let Some(warning) = warning.as_ref().filter(|_| post.put.public) {
-            let remedy = "publish it without --public, or publish a copy in which you have deleted them";
-            return Err(ApiError::bad_request(format!("{warning}; {remedy}")));
-        }
+        let left_out = secret_files(instance, snapshot);
         let image_metadata = ImageMetadata {
             architecture: if spec.architecture.is_empty() {
                 std::env::consts::ARCH.to_owned()
@@ -77,6 +68,7 @@ impl Publication {
             texts: Vec::new(),
             sections: vec![section],
             image: Some(image_metadata),
+            left_out,
             compressor: compressor(server, project, "images.compression_algorithm", &post.compression_algorithm)?,
             must_be_unused: snapshot.is_none(),
         };
@@ -93,7 +85,6 @@ impl Publication {
             volume: volume_of(server, instance).await?,
             export,
             request,
-            warning,
         })
     }
 
@@ -111,23 +102,16 @@ impl Publication {
             done += count as u64;
             handle.show("create_image_from_container_pack_progress", progress(done));
         }
-        let mut metadata = add(server, by, &self.project, (upload, &self.request), handle).await?;
-        metadata.extend(with_warnings(self.warning.into_iter().collect()));
-        Ok(metadata)
+        add(server, by, &self.project, (upload, &self.request), handle).await
     }
 }
 
-/// The paths of the declared files with a `secret` that are on the root; `None` without any.
-fn secret_files(server: &ServerCore, instance: &Object, spec: &InstanceSpec) -> Result<Option<String>, ApiError> {
-    if spec.files.values().all(|file| file.secret.is_none()) {
-        return Ok(None);
-    }
-    let reads = ReadSet { kinds: [Profile::KIND.into(), Project::KIND.into()].into(), ..ReadSet::default() };
-    let state = server.replica.store().part(&|_| reads.clone()).map_err(store_failed)?;
-    let devices = expanded(&instance.key, spec, &state).devices;
-    let secret = spec.files.iter().filter(|(path, file)| file.secret.is_some() && disk_of(path, &devices).is_empty());
-    let paths: Vec<&str> = secret.map(|(path, _)| path.as_str()).collect();
-    Ok((!paths.is_empty()).then(|| printable(&paths.join(", ")).into_owned()))
+/// The declared files with a `secret`, of the instance and of its snapshot. An apply writes them into a new instance again.
+fn secret_files(instance: &Object, snapshot: Option<&str>) -> Vec<PathBuf> {
+    let earlier = snapshot.and_then(|name| instance.spec.0.get("snapshots")?.get(name)?.get("instance")?.as_object());
+    let specs = [Some(instance.spec.clone()), earlier.cloned().map(Spec)];
+    let declared = specs.iter().flatten().flat_map(files::of);
+    declared.filter(|(_, file)| file.secret.is_some()).map(|(path, _)| path.into()).collect()
 }
 
 fn progress(done_bytes: u64) -> String {

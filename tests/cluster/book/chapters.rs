@@ -44,7 +44,7 @@ fn the_readme_forms_a_cluster() {
             let pool = node.get(&format!("/1.0/storage-pools/data?target={}", node.name)).expect("the pool");
             assert_eq!((&pool["status"], &pool["driver"]), (&"Created".into(), &"zfs".into()));
         }
-        assert_eq!(lab.nodes[0].get("/1.0").expect("the server")["config"]["core.trust_password"], true);
+        assert_eq!(lab.nodes[0].get("/1.0").expect("the server")["config"].get("core.trust_password"), None);
     });
 }
 

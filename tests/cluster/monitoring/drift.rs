@@ -120,33 +120,25 @@ fn a_source_whose_repair_cannot_be_planned_says_so() {
 }
 
 #[test]
-fn drift_names_the_merged_objects_whose_values_it_does_not_compare() {
+fn merged_values_are_compared_and_repaired_and_stay_when_they_leave() {
     with_simulated(|lab| {
-        let profile = |name: &str, more: &str| {
-            format!("profiles: [{{name: {name}, {more} config: {{user.a: a, user.token: hush}}}}]")
-        };
-        lab.write("declared.yaml", &profile("declared", ""));
-        lab.sh(0, "seedbed apply declared.yaml", &[]);
-        for arguments in ["", "declared.yaml"] {
-            let output = lab.sh(0, &format!("seedbed drift {arguments}"), &["No drift"]);
-            assert!(!output.contains("warning") && !output.contains("except"), "{output}");
-        }
+        let profile = |name: &str, keys: &str| format!("profiles: [{{name: {name}, config: {{{keys}}}}}]");
+        lab.write("declared.yaml", &profile("web", "user.a: a, user.b: b"));
+        lab.sh(4, "seedbed drift declared.yaml", &["was not applied yet"]);
+        lab.write("merged.yaml", &profile("web", "user.b: other, user.c: c, user.token: hush"));
+        lab.sh(0, "seedbed apply declared.yaml; seedbed init --preseed merged.yaml; seedbed drift", &["No drift"]);
+        lab.sh(2, "seedbed profile set web user.c=changed; seedbed drift merged.yaml", &["user.c"]);
+        lab.sh(0, "seedbed drift --put-back profile/web; seedbed drift", &["No drift"]);
+        lab.write("declared.yaml", &profile("web", "user.a: a"));
+        let shown = lab.sh(0, "seedbed apply declared.yaml >/dev/null; seedbed profile show web", &["user.c: c"]);
+        assert!(!shown.contains("user.b"), "{shown}");
 
-        lab.write("flag.yaml", &profile("flag", ""));
-        lab.write("field.yaml", &profile("field", "apply: merge,"));
-        lab.write("source.yaml", &profile("followed", ""));
-        lab.sh(0, "seedbed apply field.yaml; seedbed apply flag.yaml --merge", &["do not compare merged values"]);
+        lab.write("source.yaml", &profile("followed", "user.a: a, user.b: b"));
         lab.sh(0, "seedbed source add site --path source.yaml --merge; seedbed source sync site", &[]);
-        lab.sh(0, "seedbed drift flag.yaml -q", &["warning: some values of 1 object", "profile/flag"]);
-        lab.sh(0, "seedbed drift", &["except perhaps in 2 objects"]);
-        lab.sh(0, "seedbed drift --source site -f json", &["uncompared_objects", "of 1 object", "profile/followed"]);
-        lab.sh(0, "seedbed status -q -f json", &["uncompared_objects", "warning: some values of 2 objects"]);
-        lab.sh(0, "seedbed status profile/followed", &["warning: some values of 1 object"]);
-        assert!(!lab.sh(0, "seedbed status profile/declared", &[]).contains("warning"));
-
-        // A merge adds a key to an object that has a declaration.
-        lab.write("more.yaml", "profiles: [{name: declared, config: {user.b: b}}]");
-        lab.sh(0, "seedbed apply more.yaml --merge", &[]);
-        lab.sh(0, "seedbed drift more.yaml", &["warning: some values of 1 object", "profile/declared"]);
+        lab.sh(0, "seedbed profile set followed user.a=changed", &[]);
+        lab.until("seedbed profile get followed user.a | grep -qx a");
+        lab.write("source.yaml", &profile("followed", "user.a: a"));
+        lab.sh(0, "seedbed source sync site; seedbed profile get followed user.b", &["b"]);
+        lab.sh(0, "seedbed profile set followed user.b=free; seedbed drift --source site", &["No drift"]);
     });
 }

@@ -178,10 +178,16 @@ instances: [{{name: db, image: box, profiles: [own], delete: allow}}]"
 }
 
 #[test]
-fn a_secret_file_is_in_no_public_image() {
+fn a_secret_file_is_in_no_image() {
     with_image(|lab| {
-        apply(lab, "instances: [{name: db, image: box, files: {/key: {secret: hush-key}}}]", &[]);
-        lab.sh(1, "seedbed publish db --public", &["contains its secret files: /key"]);
-        lab.sh(0, "seedbed publish db --alias ours", &["warning", "/key"]);
+        apply(
+            lab,
+            "instances: [{name: db, image: box, files: {/key: {secret: hush-key}, /a: {content: open-a}}}]",
+            &[],
+        );
+        lab.sh(0, "seedbed start db; seedbed exec db -- ln /key /linked; seedbed stop db --force", &[]);
+        lab.sh(0, "seedbed publish db --alias ours --public --compression none; seedbed image export ours ours", &[]);
+        let found = lab.sh(0, "grep -aoE 'hush-key|open-a' ours*", &["open-a"]);
+        assert!(!found.contains("hush"), "{found}");
     });
 }

@@ -11,7 +11,9 @@ from pathlib import Path
 from typing import Any
 
 from lab.api import Conn
-from lab.servers import HERE, LAB
+from lab.servers import LAB
+
+LAWS_LAB = Path(__file__).resolve().parents[1] / "lab.sh"
 
 PATIENCE_S = int(os.environ.get("PATIENCE", "240"))
 
@@ -63,7 +65,7 @@ class LabServer:
 
     def attempt(self, script: str) -> Answer:
         """Runs commands of the lab. `lxc` is the client of the product."""
-        return self.run(["bash", "-c", f'. "$0"; {script}', str(HERE / "lab.sh")], script)
+        return self.run(["bash", "-c", f'. "$0"; {script}', str(LAWS_LAB)], script)
 
     def shell(self, script: str) -> None:
         answer = self.attempt(script)

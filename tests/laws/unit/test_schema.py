@@ -13,7 +13,7 @@ ONLY_LXD = "only LXD and Incus have it"
 IN_COMMITS = "only LXD and Incus have it, and laws.commits draws it"
 PRINTED = "LXD prints it, and it has no effect"
 EXEMPT = {
-    "certificates": "the last step of a history declares one, with `init --trust-certificates`",
+    "certificates": "the last step of a history declares one, with `init --preseed`",
     "backup_targets.read_only": "the new cluster of law 12 has it",
     "network_address_sets": IN_COMMITS,
     "storage_bucket_keys": IN_COMMITS,

@@ -21,7 +21,7 @@ use seedbed_terminal::screen::{Format, Table};
 
 /// Plans the site of `--site`, or else all sites.
 pub async fn run(args: &PlanArgs, session: &Session) -> Result<Exit, Failure> {
-    if args.site.is_none() && (args.base.base.is_none() || site::find_dir().is_none()) {
+    if args.site.is_none() && !args.names_sites && (args.base.base.is_none() || site::find_dir().is_none()) {
         return Err(site::no_input().hint("a plan for a server takes one site: --site NAME"));
     }
     if args.site.is_none() && (args.has_declared_options() || args.base.has_dialect()) {

@@ -69,7 +69,7 @@ pub(super) const OF_COMMANDS: &[Rule] = &[
     rule(
         Code::MissingCloudConfigHeader,
         "user data without the header of cloud-config",
-        "cloud-init recognises the format of user data and vendor data by the first line. Without #cloud-config there, it ignores the text, and the instance starts without its users, packages and commands. This is an advisory: --strict lets it pass, and --fail-on advisory does not.",
+        "cloud-init recognises the format of user data and vendor data by the first line. Without #cloud-config there, it ignores the text, and the instance starts without its users, packages and commands. A value that is only the name of a file is an error. Otherwise this is an advisory: --strict lets it pass, and --fail-on advisory does not.",
     ),
     rule(
         Code::UndeclaredAttachment,

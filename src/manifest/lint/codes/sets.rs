@@ -40,8 +40,8 @@ pub(super) const OF_SETS: &[Rule] = &[
     ).mandatory(),
     rule(
         Code::UnsupportedSection,
-        "an unsupported section",
-        "Of the section certificates, a Seedbed cluster applies only those of the type plan, unless you run seedbed init --preseed --trust-certificates. With --remote, the others are applied to LXD and Incus.",
+        "the certificate of a server",
+        "A Seedbed cluster trusts the certificate of a member only when that member joins, so the section certificates cannot have the type server.",
     ).mandatory(),
     rule(
         Code::UndeclaredReference,
@@ -119,7 +119,7 @@ pub(super) const OF_SETS: &[Rule] = &[
     rule(
         Code::TwoPasswords,
         "two trust passwords",
-        "In a file that lists all members, cluster_password is the password of the first member and the one with which the others join. A core.trust_password in addition must have the same value.",
+        "In a file that lists all members, cluster_password admits the listed members until they have joined. A core.trust_password in addition must have the same value.",
     ),
     rule(
         Code::LoopbackAddress,
@@ -280,8 +280,8 @@ pub(super) const OF_SETS: &[Rule] = &[
     ).mandatory(),
     rule(
         Code::ReferenceNotAllowed,
-        "a secret that cannot be given by reference",
-        "env:NAME, file:/path and exec:PROGRAM are supported for core.trust_password, of which the cluster stores only a hash, and for the values of instances and profiles, which are then masked. Other keys are stored as they are, so the cluster would contain the secret in plain text.",
+        "a secret in a place that cannot keep it",
+        "env:NAME, file:/path and exec:PROGRAM are supported for core.trust_password, of which the cluster stores only a hash, and for the values of instances and profiles, which are then masked. Other keys are stored as they are, so the cluster would contain the secret in plain text. The same holds for a variable with the name of a secret, in a value that plans would show.",
     ),
     rule(
         Code::UnreadableSecret,
@@ -303,7 +303,7 @@ pub(super) const OF_SETS: &[Rule] = &[
     rule(
         Code::VariablesDisabled,
         "a variable of a set without variables",
-        "Without variables, ${NAME} is plain text, as in LXD, so an object could get a name with a literal ${NAME}. Probably --var or --vars is missing. Texts with several lines are not checked, because scripts have their own variables.",
+        "Without variables, ${NAME} would be stored as text. Probably --var or --vars is missing. In a preseed for `init` it is a warning, except in a secret. Texts with several lines are not checked, because scripts have their own variables; a plan still refuses to replace a secret by the name of its variable.",
     ),
     rule(
         Code::UnparsedSet,

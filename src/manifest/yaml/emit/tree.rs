@@ -3,6 +3,8 @@
 use serde_json::Value;
 
 use super::scalar;
+use crate::yaml::substitute::unsubstituted;
+use seedbed_model::Code;
 
 /// A value.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -86,11 +88,19 @@ impl EmitNode {
                     entry.write(indent, text);
                 }
             }
-            other => {
-                text.push_str(&other.short(indent));
-                text.push('\n');
-            }
+            other => other.write_short(indent, text),
         }
+    }
+
+    /// A text that looks like a variable gets the comment that says that it is none.
+    fn write_short(&self, indent: usize, text: &mut String) {
+        let mut short = self.short(indent);
+        if matches!(self, Self::Text(value) if unsubstituted(value).is_some()) {
+            let end = short.find('\n').unwrap_or(short.len());
+            short.insert_str(end, &format!("  # seedbed: allow {} the value has this text", Code::VariablesDisabled));
+        }
+        text.push_str(&short);
+        text.push('\n');
     }
 
     fn short(&self, indent: usize) -> String {
@@ -125,7 +135,10 @@ impl EmitEntry {
                         text.push('\n');
                         value.write(indent, text);
                     }
-                    other => text.push_str(&format!(" {}\n", other.short(indent + 2))),
+                    other => {
+                        text.push(' ');
+                        other.write_short(indent + 2, text);
+                    }
                 }
             }
         }

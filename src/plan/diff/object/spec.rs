@@ -1,10 +1,10 @@
 //! The spec that a declaration leads to: merged with the stored one, and completed with the values that the system chooses.
 
 use super::ObjectDiff;
-use crate::context::{HostedBy, Mode};
+use crate::context::Mode;
 use crate::diff::choices::{with_paths, with_requested_choices};
 use crate::diff::failed_attempt;
-use crate::diff::merge::{keep_chosen, merge, merge_stored, undeclared_secrets, with_absent};
+use crate::diff::merge::{keep_chosen, keep_left_out, merge, merge_stored, with_absent};
 use crate::diff::projected::Projected;
 use seedbed_kinds::{self as kinds, Completion, Problem, Rng, directives};
 use seedbed_model::{FieldPath, Object, Phase, Spec};
@@ -29,14 +29,9 @@ impl ObjectDiff<'_> {
         } else {
             kinds::exclusive::remove_undeclared(&mut merged, stored, &self.declared.spec, self.input.state);
         }
+        keep_left_out(&mut merged, old, self.declared);
         for added in self.input.undone.and_then(|all| all.get(self.key)).into_iter().flatten() {
             added.remove_from(&mut merged);
-        }
-        // Every export of an LXD or Incus lists the secrets that it leaves out.
-        if self.input.hosts == HostedBy::Lxd && kinds::directives::has(self.key, kinds::directives::SECRETS) {
-            for (name, _) in undeclared_secrets(stored, &self.declared.spec, self.mode) {
-                kinds::secrets::take(&mut merged, name);
-            }
         }
         // What has failed may have lacked something that is there now, such as the image that an alias stands for.
         if merged == *old && stored.phase != Phase::Errored && !self.has_open_values(&merged) {

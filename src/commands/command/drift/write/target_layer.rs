@@ -6,7 +6,7 @@ use crate::editing;
 use crate::site::LocalSites;
 use seedbed_manifest::edit::file::FileEdit;
 use seedbed_manifest::sites::{SITES_FILE, Site};
-use seedbed_manifest::{Source, read_paths_from};
+use seedbed_manifest::{Source, read_paths};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::layers::LayerArgs;
@@ -14,8 +14,6 @@ use seedbed_terminal::layers::LayerArgs;
 /// The files and directories of the last layer.
 pub struct TargetLayer {
     paths: Vec<String>,
-    /// The directory whose ignore file applies.
-    top: PathBuf,
     /// Whether the set has lower layers or sibling sites, into which a link could lead.
     has_neighbours: bool,
 }
@@ -27,7 +25,7 @@ impl TargetLayer {
         }
         let paths = layers.overlays.last().map_or(paths, std::slice::from_ref).to_vec();
         editing::check_editable("--write", &paths)?;
-        Ok(Self { paths, top: PathBuf::from("."), has_neighbours: !layers.overlays.is_empty() })
+        Ok(Self { paths, has_neighbours: !layers.overlays.is_empty() })
     }
 
     pub fn of_site(sites: &LocalSites, site: &Site) -> Result<Self, Failure> {
@@ -45,7 +43,6 @@ impl TargetLayer {
         }
         Ok(Self {
             paths: vec![sites.dir.join(last).to_string_lossy().into_owned()],
-            top: Path::new(".").join(&sites.dir),
             has_neighbours: site.layers.len() > 1 || sites.file.sites.len() > 1,
         })
     }
@@ -71,7 +68,7 @@ impl TargetLayer {
     pub fn check_read(&self, written: &[FileEdit]) -> Result<(), Failure> {
         for file in written.iter().filter(|file| file.before.is_none()) {
             let is_it = |source: &Source| real_path(Path::new(&source.path)) == real_path(Path::new(&file.path));
-            if !read_paths_from(&self.top, &self.paths, None).sources.iter().any(is_it) {
+            if !read_paths(&self.paths, None).sources.iter().any(is_it) {
                 return Err(Failure::new(
                     Exit::Failed,
                     format!("{} was written, but the set does not read it", file.path),
