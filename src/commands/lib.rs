@@ -13,6 +13,7 @@ pub mod duration;
 mod editing;
 pub mod explain;
 pub mod follow;
+mod git_command;
 pub mod global;
 pub mod help;
 pub mod migrate;

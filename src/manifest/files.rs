@@ -96,13 +96,24 @@ fn read_directory(path: &str, into: &mut Sources) {
     }
 }
 
-/// The name of a file or directory that does not depend on the working directory, nor on where its checkout is. All pipes have one name.
-pub fn lasting_name(path: &str) -> String {
+/// A file or directory, without the working directory.
+pub struct LocatedPath {
+    /// The top of its git checkout.
+    pub checkout: Option<PathBuf>,
+    /// Its path below that, or else its absolute path.
+    pub path: PathBuf,
+}
+
+/// Finds the checkout of a path. All pipes are the same file.
+pub fn locate_in_checkout(path: &str) -> LocatedPath {
     let is_lasting = path != Source::STDIN && !path.starts_with("/dev/") && !path.starts_with("/proc/");
-    let Some(absolute) = std::path::absolute(path).ok().filter(|_| is_lasting) else { return "/dev/stdin".to_owned() };
+    let Some(absolute) = std::path::absolute(path).ok().filter(|_| is_lasting) else {
+        return LocatedPath { checkout: None, path: PathBuf::from("/dev/stdin") };
+    };
     let absolute = without_parent_steps(&absolute);
-    let below = enclosing::checkout_of(&absolute).and_then(|top| absolute.strip_prefix(top).ok());
-    below.unwrap_or(&absolute).to_string_lossy().into_owned()
+    let checkout = enclosing::checkout_of(&absolute);
+    let below = checkout.and_then(|top| absolute.strip_prefix(top).ok());
+    LocatedPath { checkout: checkout.map(Path::to_owned), path: below.unwrap_or(&absolute).to_owned() }
 }
 
 /// Resolves each `..` that follows a real directory: it is the user's own way out of a checkout, and no link.

@@ -39,7 +39,7 @@ pub mod walk;
 mod yaml;
 
 pub use dialect::Dialect;
-pub use files::{Sources, lasting_name, leaves_checkout, read_bounded, read_paths};
+pub use files::{LocatedPath, Sources, leaves_checkout, locate_in_checkout, read_bounded, read_paths};
 pub use lint::codes;
 pub use lint::dialect::as_in_preseed;
 pub use lint::suppress::SuppressedFinding;

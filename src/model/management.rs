@@ -111,7 +111,7 @@ pub struct SyncPolicy {
     pub files: Option<ReadFiles>,
 }
 
-/// The files of a command. A path is relative to the top of its checkout, so that it is the same on every machine, or else absolute.
+/// The files of a command. A path in a checkout begins with the name of the repository, so that it is the same on every machine, or else absolute.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, JsonSchema)]
 #[serde(default)]
 pub struct ReadFiles {

@@ -9,7 +9,7 @@ use super::screen::{Palette, Screen};
 use seedbed_manifest::included::{self, FileStamps, IncludeScope};
 use seedbed_manifest::{self as manifest, Dialect, Layers, Loaded, Options, Source, Sources, Variables};
 pub use seedbed_model::plural;
-use seedbed_model::{Code, Finding, ReadFiles, Severity, ShellWords, Timestamp, suggest};
+use seedbed_model::{Code, Finding, Severity, ShellWords, Timestamp, suggest};
 
 /// Manifests that were read, and what they declare.
 #[derive(Debug)]
@@ -34,7 +34,7 @@ pub struct Reading {
     /// Where the files are that the manifests name; `None` when the caller reads them.
     scope: Option<IncludeScope>,
     /// The paths and overlays that were given to [`Input::gather`].
-    paths: Vec<String>,
+    pub paths: Vec<String>,
     /// The files that the manifests have named to [`Input::gather`].
     pub included: Vec<PathBuf>,
 }
@@ -110,15 +110,6 @@ impl Input {
     /// The sources of all layers, without those that only have findings, such as the file of sites.
     pub fn layered_sources(&self) -> impl Iterator<Item = &Source> {
         self.sources.iter().take(self.reading.layers.iter().sum())
-    }
-
-    /// The files that were read, under names that other machines have for them too.
-    pub fn read_files(&self) -> ReadFiles {
-        let named = |(key, file): (&String, &String)| (key.clone(), manifest::lasting_name(file));
-        ReadFiles {
-            paths: self.reading.paths.iter().map(|path| manifest::lasting_name(path)).collect(),
-            server_keys: self.loaded.server_keys.iter().map(named).collect(),
-        }
     }
 
     /// A copy of the sources of each layer.

@@ -100,7 +100,8 @@ def draw(seed, top):
         repository.write("shop.env", "".join(f'{name}="{value}"{ending}' for name, value in in_file.items()))
     if own:
         site["variables"] = own
-    repository.write(".seedbed.yaml", json.dumps({"sites": [{"name": "other", "layers": ["base"]}, site]}))
+    other = {**site, "name": "other", "layers": ["base"]}
+    repository.write(".seedbed.yaml", json.dumps({"sites": [other, site]}))
     repository.write("base/pool.yaml", POOL)
 
     def value():

@@ -10,6 +10,7 @@ mod invocation;
 pub mod markdown;
 pub mod not_in_force;
 mod plan;
+pub mod read_files;
 mod refusal;
 pub mod remote_plan;
 pub mod saved;

@@ -3,10 +3,10 @@
 //! git runs with the user's configuration, so that line ends and filters give the same texts as in the work tree.
 
 use std::path::{Path, PathBuf};
-use std::process::{Command, Stdio};
 
 use tempfile::TempDir;
 
+use crate::git_command::{git, output};
 use seedbed_manifest::Source;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
@@ -78,20 +78,5 @@ impl CheckedOutRevision {
     /// A text with git's notation `REF:PATH` in place of the temporary paths.
     pub fn with_names_in(&self, name: &str, text: &str) -> String {
         text.replace(&format!("{}/", self.copy.path().display()), &format!("{name}:"))
-    }
-}
-
-fn git(dir: &Path) -> Command {
-    let mut command = Command::new("git");
-    // In a hook these are set for another working directory.
-    command.current_dir(dir).env_remove("GIT_DIR").env_remove("GIT_WORK_TREE").stdin(Stdio::null());
-    command
-}
-
-fn output(command: &mut Command) -> Result<String, String> {
-    let output = command.output().map_err(|cause| format!("cannot run git: {cause}"))?;
-    match output.status.success() {
-        true => Ok(String::from_utf8_lossy(&output.stdout).trim_end_matches('\n').to_owned()),
-        false => Err(format!("git: {}", String::from_utf8_lossy(&output.stderr).lines().next().unwrap_or("it failed"))),
     }
 }

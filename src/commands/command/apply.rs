@@ -9,6 +9,7 @@ use super::confirm;
 use super::source::rollback::suspend_controllers;
 use crate::apply::Done;
 use crate::apply::from_backups::{SiteRestore, SiteRestoreArgs};
+use crate::apply::read_files::read_files;
 use crate::apply::remote_plan::{self, RemotePlan};
 use crate::apply::{self, ApplySelection, How, Invocation, RollbackArgs, saved};
 use crate::duration;
@@ -265,7 +266,7 @@ impl ApplyArgs {
             input.check_prunable()?;
         }
         let not_in_force = apply::not_in_force::findings(&input.loaded, session).await;
-        let files = input.read_files();
+        let files = read_files(&input);
         let plain = Invocation::new(input.loaded.desired, input.sources, title, how).with_files(files);
         Invocation { not_in_force, variables: input.reading.variables, ..plain }.of(&self.part).resolved(session).await
     }

@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use clap::Args;
 
+use crate::apply::read_files::read_files;
 use crate::apply::{self, markdown, remote_plan, saved};
 use crate::base::BaseArgs;
 use crate::output::append;
@@ -197,7 +198,7 @@ impl PlanSubject {
     }
 
     fn invocation(&self, args: &PlanArgs, input: Input, not_in_force: Vec<Finding>) -> apply::Invocation {
-        let files = if args.base.base.is_some() { ReadFiles::default() } else { input.read_files() };
+        let files = if args.base.base.is_some() { ReadFiles::default() } else { read_files(&input) };
         let invocation =
             apply::Invocation::new(input.loaded.desired, input.sources, &self.title, &self.how).with_files(files);
         apply::Invocation {

@@ -15,6 +15,8 @@ use seedbed_plan::masked_text::{self, MASK};
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum SecretDisplay {
     Masked,
+    /// Also every environment variable, as in the plans for LXD and Incus.
+    MaskedWithVariables,
     Shown,
 }
 
@@ -118,6 +120,7 @@ impl MaskingWalk<'_> {
         } else if is_secret
             || self.private_files.contains(path)
             || is_secret_file(path)
+            || self.display == SecretDisplay::MaskedWithVariables && path.starts_with("config.environment.")
             || masked_text::may_be_secret(self.key.kind.as_str(), path, text)
         {
             MASK.clone_into(text);

@@ -102,10 +102,14 @@ pub async fn run(args: &RenderArgs, screen: Screen) -> Result<Exit, Failure> {
     };
     let has_sites = args.site.is_some() || args.paths.is_empty() || args.names_sites;
     let inputs = if has_sites { read_sites(args, is_json, screen).await? } else { vec![read_paths(args, screen)?] };
-    let secrets = if args.show_secrets { SecretDisplay::Shown } else { SecretDisplay::Masked };
 
     let mut lines = Vec::new();
     for LoadedInput { site, product, input } in inputs {
+        let secrets = match product {
+            _ if args.show_secrets => SecretDisplay::Shown,
+            Some(_) => SecretDisplay::MaskedWithVariables,
+            None => SecretDisplay::Masked,
+        };
         let set = RenderedSet::of(input, secrets, is_json || args.origins);
         if is_json {
             lines.extend(document::lines(&set, site.as_deref()));

@@ -146,7 +146,9 @@ impl<'d> Reader<'_, 'd> {
         let text = |field: &str| node.get(field).and_then(YamlNode::text).unwrap_or_default();
         if value::read_bool(text("token")) == Some(true) {
             let finding = Code::OutputField.error("a manifest cannot ask for a `token`: nobody would see it");
-            set.findings.push(finding.at(place("token")).helping("remove the entry, and create the token with `config trust add`"));
+            set.findings.push(
+                finding.at(place("token")).helping("remove the entry, and create the token with `config trust add`"),
+            );
             return;
         }
         let (fingerprint, pem) = match certificates::read(text(PEM_FIELD)) {

@@ -1,7 +1,9 @@
 //! What an object remembers of its declaration.
 
+use serde_json::Value;
+
 use super::declared_configs::DeclaredConfigs;
-use super::merge::keep_left_out;
+use super::merge::{empties_list, keep_left_out};
 use super::merged_values::{self, Merge};
 use super::placement::reader;
 use super::unset::is_unset;
@@ -36,7 +38,8 @@ pub fn applied(
 fn declaration(key: &Key, declared: &Declared, stored: Option<&Object>, owned: &DeclaredConfigs) -> Spec {
     // A rename is done once, and may leave the manifest afterwards without a change.
     let is_kept = |field: &str| field != RENAMED_FROM || !directives::has(key, field);
-    let fields = declared.spec.0.iter().filter(|(field, value)| !is_unset(value) && is_kept(field) || *field == MERGED);
+    let is_declared = |field: &str, value: &Value| !is_unset(value) || empties_list(field, value) || field == MERGED;
+    let fields = declared.spec.0.iter().filter(|(field, value)| is_declared(field, value) && is_kept(field));
     let mut applied = Spec(fields.map(|(field, value)| (field.clone(), value.clone())).collect_map());
     owned.write(&mut applied);
     if let Some(last) = stored.and_then(merged_values::declaration) {

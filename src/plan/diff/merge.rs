@@ -16,6 +16,11 @@ use seedbed_model::{Declared, Object, Spec};
 /// The lists that `[]` empties, also if no declaration has filled them.
 const EMPTIED: [&str; 4] = ["ingress", "egress", "ports", "profiles"];
 
+/// Whether a value is a list that is declared to be empty.
+pub fn empties_list(field: &str, value: &Value) -> bool {
+    EMPTIED.contains(&field) && value.as_array().is_some_and(Vec::is_empty)
+}
+
 /// The spec after the manifest is applied.
 ///
 /// Empty strings, lists and maps count as undeclared. An empty string in a map unsets the key once; a value that the
@@ -49,9 +54,7 @@ pub fn merge(stored: &Spec, applied: Option<&Spec>, declared: &Spec, mode: Mode)
             (Value::Array(_), Some(_)) if is_unset(value) => {
                 merged.insert(field.clone(), value.clone());
             }
-            (Value::Array(_), None)
-                if is_unset(value) && mode == Mode::Declarative && EMPTIED.contains(&field.as_str()) =>
-            {
+            (_, None) if mode == Mode::Declarative && empties_list(field, value) => {
                 merged.insert(field.clone(), value.clone());
             }
             (value, Some(was)) if is_unset(value) => remove_previous(&mut merged, field, was),

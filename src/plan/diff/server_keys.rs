@@ -26,24 +26,42 @@ pub fn complete(wanted: &mut WantedObjects<'_>, state: &ClusterState, context: &
     let key = Key::server();
     let stored = state.get(&key);
     let recorded = stored.map(recorded_files).unwrap_or_default();
-    if !wanted.contains_key(&key) && !wanted.is_empty() && stored.is_some_and(|it| has_left(it, &recorded, policy)) {
+    if !wanted.contains_key(&key) && stored.is_some_and(|server| has_left(server, &recorded, policy)) {
         wanted.insert(key.clone(), Cow::Owned(Declared::default()));
     }
-    let (Some(declared), Some(files)) = (wanted.get_mut(&key), &policy.files) else { return Vec::new() };
+    let Some(declared) = wanted.get_mut(&key) else { return Vec::new() };
+    let declared_names = names_of(declared);
 
     let mut of_files = recorded;
-    of_files.retain(|file, names| {
-        names.retain(|name| !files.server_keys.contains_key(name));
-        !names.is_empty() && !was_read(file, files)
-    });
-    let notes = of_files.iter().map(|(file, names)| staying(file, names)).collect();
+    match &policy.files {
+        Some(files) => of_files.retain(|file, _| !was_read(file, files)),
+        // A source takes over the keys that it declares.
+        None => of_files.values_mut().for_each(|names| names.retain(|name| !declared_names.contains(name))),
+    }
+    of_files.retain(|_, names| !names.is_empty());
+    if of_files.is_empty() && policy.files.is_none() {
+        return Vec::new();
+    }
+
     let declared = declared.to_mut();
-    declared.left_out.extend(of_files.values().flatten().cloned());
-    for (name, file) in &files.server_keys {
+    let mut notes = Vec::new();
+    for (file, names) in &of_files {
+        let undeclared: BTreeSet<String> = names.difference(&declared_names).cloned().collect();
+        notes.extend((!undeclared.is_empty()).then(|| staying(file, &undeclared)));
+        declared.left_out.extend(undeclared);
+    }
+    for (name, file) in policy.files.iter().flat_map(|files| &files.server_keys) {
         of_files.entry(file.clone()).or_default().insert(name.clone());
     }
     declared.spec.0.extend((!of_files.is_empty()).then(|| (DECLARED_IN.to_owned(), json!(of_files))));
-    notes
+    let is_known_to_source = policy.source.is_some() && stored.is_some_and(|it| it.management.source == policy.source);
+    if is_known_to_source { Vec::new() } else { notes }
+}
+
+/// The keys of a declaration, also those of single members.
+fn names_of(declared: &Declared) -> BTreeSet<String> {
+    let of_members = declared.members.values().chain([&declared.here]).flat_map(|own| own.keys().cloned());
+    declared.spec.config().0.into_keys().chain(of_members).collect()
 }
 
 fn recorded_files(server: &Object) -> KeysOfFiles {
@@ -52,9 +70,7 @@ fn recorded_files(server: &Object) -> KeysOfFiles {
 }
 
 fn was_read(file: &str, files: &ReadFiles) -> bool {
-    let file = Path::new(file);
-    // The top of a checkout is the empty path, with which an absolute one starts too.
-    files.paths.iter().any(|path| file.starts_with(path) && file.is_absolute() == Path::new(path).is_absolute())
+    files.paths.iter().any(|path| Path::new(file).starts_with(path))
 }
 
 /// Whether a set without the section is the one that has declared keys before.

@@ -144,7 +144,7 @@ pub fn foreign_owner(key: &Key, declared: &Declared, now: &Management, source: O
         .at(declared.at.clone())
         .helping(format!("change it where {owner} reads it, or remove it from these files"))
         .helping(format!(
-            "to see what {owner} would change with these files: {}",
+            "if these are its files, add --source {owner}. To see what that would change: {}",
             suggest!("plan --source {} …", owner)
         ));
     let finding = match source {

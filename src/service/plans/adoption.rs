@@ -1,7 +1,7 @@
 //! A source changes only what it has created and what a person has handed over.
 
 use seedbed_api::ApiError;
-use seedbed_kinds::source::SourceKind;
+use seedbed_kinds::source::{SourceKind, SourceSpec};
 use seedbed_kinds::{self as kinds, Prune, Resource as _};
 use seedbed_model::{ClusterState, Code, Finding, Object, Severity, suggest};
 use seedbed_plan::{OWNER, Plan, PlannedChange};
@@ -23,6 +23,11 @@ pub fn check(plan: &Plan, state: &ClusterState, source: &str) -> Result<(), ApiE
 
 /// The same for a person's plan in the name of a source, which does take such objects.
 pub fn warnings(plan: &Plan, state: &ClusterState, source: &str) -> Vec<Finding> {
+    let spec = state.get(&SourceKind::key(source)).and_then(|source| source.spec.read::<SourceSpec>().ok());
+    // A controller applies with the rights of a person.
+    if spec.is_some_and(|spec| spec.is_read_by_client()) {
+        return Vec::new();
+    }
     let warning = |it: Finding| {
         let message = format!("{}: the source refuses it until `apply --source` or `adopt` hands it over", it.message);
         Finding { severity: Severity::Warning, message, ..it }
