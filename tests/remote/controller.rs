@@ -328,7 +328,7 @@ fn a_full_disk_is_not_the_fault_of_a_commit() {
     with(|server| {
         commit_file(server, "site/a.yaml", &manifest(1));
         let url = commit_file(server, "notes.txt", &"x".repeat(2_000_000));
-        let watch = format!("TMPDIR=$PWD/small seedbed --remote local watch site --git {url} --once");
+        let watch = format!("XDG_STATE_HOME=$PWD/small seedbed --remote local watch site --git {url} --once");
         let (code, said) = server
             .try_on(1, &format!("mkdir small; unshare -m sh -c 'mount -t tmpfs -o size=1m tmpfs small; {watch}'"));
         assert!(code != 0 && said.contains("cannot check the commit out"), "{said}");

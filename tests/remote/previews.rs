@@ -67,6 +67,7 @@ instances: [{{name: app, image: tiny, config: {{{key}: 'true'}}}}]"
             assert!(code == 1 && output.contains(unknown), "{output}");
         }
         server.write("site/all.yaml", &manifest("boot.autostart"));
+        server.sh("rm .seedbed.yaml");
         assert_has(&validate("site").1, &["SB174"]);
     });
 }
@@ -126,7 +127,8 @@ fn an_export_leaves_out_the_values_that_may_have_a_password_and_its_apply_keeps_
             server.seedbed(0, &format!("apply {manifest}"));
             assert_eq!(stored(), 4, "{manifest}");
         }
-        assert_has(&server.seedbed(5, "export"), &["`user.mirror` of project/default", "would unset it"]);
+        server.sh("seedbed --remote local export >again.yaml; ! grep hush again.yaml");
+        server.seedbed(0, "apply again.yaml");
         server.sh("seedbed --remote local export profiles >profiles.yaml; ! grep hush profiles.yaml");
         server.seedbed(0, "apply profiles.yaml");
         assert_eq!(stored(), 4);

@@ -13,10 +13,9 @@ use serde_json::{Value, json};
 use tar::Header;
 use tokio::io::{AsyncRead, AsyncReadExt as _};
 
-use super::ids::{ID_COUNT_KEY, IdCounts};
-use super::scan::{FileScan, FileScanner};
+use super::scan::FileScanner;
 use seedbed_client::Body;
-use seedbed_host::archive::{SHIFT_KEYS, to_first_version};
+use seedbed_host::archive::{FileScan, ID_COUNT_KEY, IdCounts, SHIFT_KEYS, to_first_version};
 use seedbed_kinds::instance::IMAGE_KEYS;
 use seedbed_model::{Config, Spec, decode, printable_json};
 use seedbed_terminal::failure::Failure;

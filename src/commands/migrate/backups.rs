@@ -8,14 +8,13 @@ use serde_json::{Value, json};
 
 use super::archive::{self, Adaptation};
 use super::directory::MigrationDirectory;
-use super::ids::IdCounts;
 use super::meter::CopyMeter;
 use super::origin::{SourceServer, call, finish, names_at};
-use super::scan::FileScan;
 use super::workload::MigratedWorkload;
 use crate::session::{Session, failure};
 use seedbed_api::paths::escape;
 use seedbed_client::BodyReader;
+use seedbed_host::archive::{FileScan, IdCounts};
 use seedbed_model::Key;
 use seedbed_target_lxd::of_collection;
 use seedbed_terminal::failure::Failure;

@@ -7,13 +7,14 @@ use serde_json::Value;
 
 use super::directory::MigrationProgress;
 use super::holds::{self, CopyHold, CopyHolds};
-use super::ids::{ID_COUNT_KEY, IdCounts};
+use super::ids::id_counts;
 use super::origin::{SourceServer, is_stopped};
 use super::refusals::{self, FutureCluster};
 use super::report::MigrationReport;
 use super::workload::{self, MigratedWorkload};
 use super::{copies, images};
 use crate::session::Session;
+use seedbed_host::archive::{ID_COUNT_KEY, IdCounts};
 use seedbed_model::{Finding, Key, read_bool, words};
 use seedbed_terminal::failure::Failure;
 
@@ -72,7 +73,7 @@ impl<'a> CopyQueue<'a> {
             }
         }
         let runs = |key: &&Key| !policy.live && (!is_stopped(origin.answer(key)) || progress.down.contains(key));
-        let ids = |it: &MigratedWorkload| Some((it.original.clone(), IdCounts::of(it, origin, cluster)?));
+        let ids = |it: &MigratedWorkload| Some((it.original.clone(), id_counts(it, origin, cluster)?));
         let images = images::all(origin, cluster.declared).filter(|(_, refusal)| refusal.is_none());
         let mut queue = Self {
             origin,

@@ -3,6 +3,8 @@
 mod compression;
 mod description;
 mod entries;
+mod file_scan;
+mod id_counts;
 mod image;
 mod layout;
 mod owners;
@@ -13,6 +15,8 @@ mod writer;
 pub use compression::{FileFormat, form, open};
 pub use description::{BACKUP_SNAPSHOTS_MAX, to_first_version};
 pub use entries::{ArchiveEntry, Entries, EntryKind};
+pub use file_scan::{FileScan, scan_files};
+pub use id_counts::{ID_COUNT_KEY, IdCounts};
 pub use image::{parse as parse_metadata, read_metadata};
 pub use layout::{Layout, Section};
 pub use owners::{BackupOwners, SHIFT_KEYS, named_ids};

@@ -9,7 +9,7 @@ use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::time::timeout;
 
 use super::bad_archive;
-use crate::archive::{self, ArchiveError, EntryKind};
+use crate::archive::{self, ArchiveError, Entries, EntryKind, FileScan, IdCounts};
 use crate::{ByteStream, Host, HostError};
 use seedbed_model::ReasonCode;
 
@@ -95,6 +95,16 @@ impl BackupFiles {
         found.map_err(bad_archive)?.map_err(bad_archive)
     }
 
+    /// Reads the whole archive `name`, which has the files of this container.
+    ///
+    /// # Errors
+    /// When it is no archive, or damaged.
+    pub async fn scan(&self, name: &str, container: IdCounts) -> Result<FileScan, HostError> {
+        let path = self.path(name).map_err(|cause| self.failure("read", &cause))?;
+        let found = tokio::task::spawn_blocking(move || archive::scan_files(entries_of(&path)?, &[container])).await;
+        found.map_err(bad_archive)?.map_err(bad_archive)
+    }
+
     /// The names of all files.
     ///
     /// # Errors
@@ -136,13 +146,17 @@ fn must_have_room(dir: &Path) -> io::Result<()> {
     }
 }
 
-fn text_in(path: &Path, inner: &str) -> Result<String, ArchiveError> {
+fn entries_of(path: &Path) -> Result<Entries<impl io::Read + use<>>, ArchiveError> {
     let mut file = std::fs::File::open(path)?;
     let bytes_max = BackupFiles::unpacked_max(file.metadata()?.len());
     let form =
         archive::form(&mut file)?.ok_or_else(|| ArchiveError::refused("it is not an archive in a known format"))?;
     file.rewind()?;
-    let mut entries = form.entries(file)?.up_to(bytes_max);
+    Ok(form.entries(file)?.up_to(bytes_max))
+}
+
+fn text_in(path: &Path, inner: &str) -> Result<String, ArchiveError> {
+    let mut entries = entries_of(path)?;
     while let Some(entry) = entries.next_entry()? {
         if entry.path != Path::new(inner) {
             continue;

@@ -22,7 +22,7 @@ pub fn applied(
 ) -> Option<Spec> {
     let stored = input.state.get(key);
     if ownership::mode(declared, input.context.mode) == Mode::Declarative {
-        return Some(declaration(key, declared, stored, owned));
+        return Some(declaration(key, declared, owned, input));
     }
     let with_directives = with_directives(key, &declared.spec, stored);
     // The inventory of an LXD or Incus has the digests of merged values. Drift is compared with a record, and leaves it as it is.
@@ -35,10 +35,13 @@ pub fn applied(
     Some(applied)
 }
 
-fn declaration(key: &Key, declared: &Declared, stored: Option<&Object>, owned: &DeclaredConfigs) -> Spec {
+fn declaration(key: &Key, declared: &Declared, owned: &DeclaredConfigs, input: &PlanInput<'_>) -> Spec {
+    let stored = input.state.get(key);
     // A rename is done once, and may leave the manifest afterwards without a change.
     let is_kept = |field: &str| field != RENAMED_FROM || !directives::has(key, field);
-    let is_declared = |field: &str, value: &Value| !is_unset(value) || empties_list(field, value) || field == MERGED;
+    // The inventory of an LXD or Incus has its own entry for such lists.
+    let stays_empty = |field: &str, value: &Value| input.hosts == HostedBy::Seedbed && empties_list(field, value);
+    let is_declared = |field: &str, value: &Value| !is_unset(value) || stays_empty(field, value) || field == MERGED;
     let fields = declared.spec.0.iter().filter(|(field, value)| is_declared(field, value) && is_kept(field));
     let mut applied = Spec(fields.map(|(field, value)| (field.clone(), value.clone())).collect_map());
     owned.write(&mut applied);

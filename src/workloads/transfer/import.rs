@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 
+use seedbed_host::archive::{ID_COUNT_KEY, IdCounts};
 use seedbed_kinds::secrets::MarkedValues;
 use seedbed_model::{Change, Command, Config, Key, PartialState, ProjectName, Report, Revision, Spec};
 use serde_json::json;
@@ -126,7 +127,13 @@ impl ImportRequest {
     async fn commit(&self, server: &ServerCore, caller: &Caller, file: &str) -> Result<(Key, ObjectPath), ApiError> {
         let index = self.index(server, file).await?;
         let path = self.path(server, self.name.as_ref().unwrap_or(&index.name));
-        let (own, described) = index.contents(self.kind)?;
+        let (mut own, mut described) = index.contents(self.kind)?;
+        if let Some(count) = self.needed_id_count(server, &own, file).await? {
+            // The restore of a snapshot brings back its configuration.
+            for it in described.iter_mut().chain([&mut own]) {
+                it.config.insert(ID_COUNT_KEY.to_owned(), count.to_string());
+            }
+        }
         let pool = self.pool_for(server, &own)?;
         let (spec, mut snapshots) = (self.spec_of(&own, pool.as_deref())?, Vec::new());
         let mut carried = Spec::default();
@@ -169,6 +176,19 @@ impl ImportRequest {
                 index::parse(&files.text_in(file, DESCRIPTION).await.map_err(|error| refusal(&error.cause))?)?;
         }
         Ok(index)
+    }
+
+    /// The number of ids that a container of LXD or Incus needs for the owners of its files, if it would have too few here.
+    async fn needed_id_count(&self, server: &ServerCore, own: &Described, file: &str) -> Result<Option<u32>, ApiError> {
+        let Some(map_there) = own.config.value("volatile.idmap.next") else { return Ok(None) };
+        let store = server.replica.store();
+        let profile = |name: &String| ObjectPath::new(&Profile, self.project.clone(), name).object(&store).ok();
+        let inherited = own.profiles.iter().filter_map(profile).map(|profile| profile.spec.config());
+        let config = inherited.chain([own.config.clone()]).fold(Config::default(), |all, next| all.overlaid(&next));
+        let Some(counts) = IdCounts::new(Some(map_there), &config) else { return Ok(None) };
+        let scan = BackupFiles::of(&server.host).scan(file, counts.clone()).await;
+        let highest_id = scan.map_err(|error| refusal(&error.cause))?.highest_id;
+        Ok(highest_id.and_then(|id| counts.count_for(id)))
     }
 
     fn path(&self, server: &ServerCore, name: &str) -> ObjectPath {

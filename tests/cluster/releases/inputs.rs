@@ -5,7 +5,7 @@ use crate::lab::with_simulated;
 const GIT: &str = "git -C repo -c user.name=test -c user.email=test@example.invalid";
 
 #[test]
-fn a_secret_stays_unless_it_was_listed_and_its_removal_reads_as_one() {
+fn a_secret_stays_while_it_is_listed_and_its_removal_reads_as_one() {
     with_simulated(|lab| {
         let apply = |fields: &str, parts: &[&str]| {
             lab.write("a.yaml", &format!("profiles:\n- name: app\n  {fields}\n"));
@@ -13,7 +13,6 @@ fn a_secret_stays_unless_it_was_listed_and_its_removal_reads_as_one() {
             lab.sh(0, "seedbed profile get app environment.PASSWORD", &[]) == "hunter2\n"
         };
         assert!(apply("config: {environment.PASSWORD: hunter2}", &[]));
-        assert!(apply("", &["keeps its value", "`environment.PASSWORD: \"\"`"]));
         assert!(apply("secrets: [environment.PASSWORD]", &[]));
         assert!(apply("# environment.PASSWORD is a secret and left out; it stays as it is", &[]));
         assert!(!apply("", &["config.environment.PASSWORD: (secret) -> (none)"]));
@@ -50,14 +49,14 @@ fn what_a5b9871b_accepted_works_with_warnings() {
         lab.sh(0, "echo more >site/.seedbedignore; seedbed source sync site", &[]);
         let drift = "seedbed profile set a environment.TZ=CET; seedbed drift -f json";
         let history = "seedbed history show $(seedbed history -f csv | grep source:site | cut -d, -f1)";
-        lab.sh(2, drift, &["\"UTC\"", "\"CET\""]);
+        assert!(!lab.sh(2, drift, &["config.environment.TZ"]).contains("CET"));
         assert!(!lab.sh(0, history, &["environment.TZ: (none) -> UTC"]).contains("CET"));
         lab.sh(0, "seedbed storage create p dir size=10GiB", &["warning", "has no effect"]);
         lab.sh(0, "seedbed config set storage.images_volume=p/a", &["warning", "no effect"]);
         lab.sh(0, "seedbed storage set p size=11GiB", &["warning"]);
 
         lab.sh(0, "seedbed config set core.mask_environment=true core.strict_api=true", &[]);
-        assert!(!lab.sh(2, drift, &[]).contains("CET") && !lab.sh(0, history, &[]).contains("CET"));
+        assert!(!lab.sh(0, history, &[]).contains("UTC"));
         lab.sh(0, "seedbed storage create q dir size=10GiB", &["has no effect"]);
     });
 }

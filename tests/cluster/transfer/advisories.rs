@@ -56,6 +56,20 @@ fn leaves_nothing(lab: &Lab, line: &str, reason: &str) {
 }
 
 #[test]
+fn an_imported_container_gets_the_ids_that_the_owners_of_its_files_need() {
+    with_daemon(|lab| {
+        let map = r#"[{"Isuid":true,"Isgid":true,"Hostid":1000000,"Nsid":0,"Maprange":1000000000}]"#;
+        let mut index = harmless();
+        index["config"]["container"]["config"] = json!({ "volatile.idmap.next": map });
+        for (owner, count) in [(65_535, ""), (100_000, "196608")] {
+            let script = format!("touch container/rootfs/file; chown {owner} container/rootfs/file");
+            let import = import(lab, &index, &script).replace("--project shop", "--storage data");
+            assert_eq!(run(lab, &[&import, "config get c1 security.idmap.size", "delete c1"]), count);
+        }
+    });
+}
+
+#[test]
 fn cve_2026_34178_the_description_that_is_checked_is_the_one_that_is_used() {
     with_daemon(|lab| {
         let hostile = json!({ "container": with_root_of_the_machine() });
