@@ -10,6 +10,7 @@ use super::change::FieldChange;
 use super::context::Mode;
 use super::diff::declared_configs::DeclaredConfigs;
 use super::diff::fields;
+use super::diff::merged_values::Merge;
 use seedbed_kinds::records::vacancy::Vacancy;
 use seedbed_kinds::server::TRUST_PASSWORD;
 use seedbed_kinds::{self as kinds, effective_key};
@@ -183,4 +184,12 @@ impl fmt::Display for Difference {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}  {}  file: {}  cluster: {}", self.key, self.path, self.file, self.cluster)
     }
+}
+
+/// What the record of a new member remembers of the file with which it joins, as after a merge of that file.
+pub fn merged_into_member(member: &MemberName, desired: &Desired, spec: &Spec) -> Option<Spec> {
+    let declared = desired.objects.get(&Key::member(member))?;
+    let mut applied = Spec::default();
+    Merge { declared, result: spec, reader: member, is_whole: false }.record_in(&mut applied);
+    Some(applied)
 }

@@ -14,6 +14,9 @@ fn the_first_of_a_list_that_comes_back_empty_founds_nothing() {
         first.start();
         first.wait_ready();
         let told = lab.nodes[0].run_exit(&["init", "--preseed", &file], 5);
+        assert!(told.contains("seedbed cluster replace node1") && !is_clustered(lab, 0), "{told}");
+        lab.trust_password();
+        let told = lab.nodes[0].run_exit(&["init", "--preseed", &file], 5);
         assert!(told.contains("node1") && told.contains("seedbed cluster remove node1 --force"), "{told}");
         assert!(!is_clustered(lab, 0), "a second cluster");
         lab.nodes[1].run_ok(&["cluster", "remove", "node1", "--force"]);

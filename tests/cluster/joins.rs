@@ -77,6 +77,7 @@ fn die_at(node: &mut Node, instant: &str, file: &str) {
 fn a_joiner_that_dies_at_any_instant_heals_when_it_starts_again() {
     with_three(|lab| {
         let file = lab.form_of(2);
+        lab.trust_password();
         for (instant, wanted) in [
             ("join-offered", End::Alone),
             ("join-prepared", End::Alone),

@@ -153,6 +153,11 @@ impl Lab {
         file
     }
 
+    /// Lets the password of the list admit anybody, at any time.
+    pub fn trust_password(&self) {
+        self.nodes[1].run_ok(&["config", "set", "core.trust_password=sekret"]);
+    }
+
     /// Writes a manifest that lists these machines in this order.
     pub fn list(&self, names: &[&str]) -> String {
         let node = |name: &str| self.nodes.iter().find(|node| node.name == name).expect("a machine of the laboratory");

@@ -122,7 +122,7 @@ fn the_password_of_a_list_admits_each_listed_member_and_nobody_else() {
         };
         refusal("each listed member once");
         lab.nodes[1].run_ok(&["init", "--preseed", &list(listed)]);
-        refusal("awaits no listed member");
+        refusal("node3 is not awaited");
         lab.nodes[0].wait_members(2, "Online");
     });
 }

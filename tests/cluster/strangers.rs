@@ -27,6 +27,7 @@ fn identity(lab: &Lab, name: &str) -> (String, String, String) {
 fn a_crowd_that_guesses_passwords_takes_little_memory_and_few_lines_and_holds_up_nobody() {
     with_three(|lab| {
         lab.form();
+        lab.trust_password();
         let (key, certificate, _) = identity(lab, "guesser");
         let (before, leader) = (memory(&lab.nodes[0]), lab.leader());
         let attack = format!(
@@ -57,6 +58,7 @@ fn guesses_from_many_addresses_are_counted_together() {
     const OF_ALL: u64 = 60;
     with_three(|lab| {
         lab.form();
+        lab.trust_password();
         let (key, certificate, _) = identity(lab, "guesser");
         let attack = format!(
             "for i in $(seq 100 129); do ip addr add 10.93.0.$i/24 dev eth0; \

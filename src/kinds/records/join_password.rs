@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use seedbed_model::{Key, MemberName};
 
-/// The record, which exists until the last listed member has joined.
+/// The record. When nobody is awaited, the hash only proves the cluster to a member that repeats its own join after a crash.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct JoinPassword {

@@ -134,8 +134,12 @@ fn entry(replica: &Replica, request: &JoinRequest, id: MemberId) -> Result<Chang
     let mut vacancy = Vacancy::find(&request.server_name, &state).unwrap_or_default();
     let evacuation = vacancy.evacuation.take();
     vacancy.pass_settings_to(&mut spec);
-    let mut changes =
-        vec![records::record(member.key.clone(), spec), records::revised(list, list.spec.clone(), Default::default())];
+    let applied = plan::join::merged_into_member(&request.server_name, &request.desired, &spec);
+    let mut joined = records::record(member.key.clone(), spec);
+    if let Change::Put(put) = &mut joined {
+        put.applied = applied;
+    }
+    let mut changes = vec![joined, records::revised(list, list.spec.clone(), Default::default())];
     if let Some(evacuation) = evacuation {
         changes.push(records::record(Evacuation::key(id), records::spec_of(&Evacuation { member: id, ..evacuation })?));
     }
@@ -143,10 +147,7 @@ fn entry(replica: &Replica, request: &JoinRequest, id: MemberId) -> Result<Chang
         let mut password: JoinPassword = records::typed(record)?;
         password.awaited.remove(&request.server_name);
         expect.push(records::unchanged(record));
-        changes.push(match password.awaited.is_empty() {
-            true => Change::Forget { key: record.key.clone() },
-            false => records::revised(record, records::spec_of(&password)?, Default::default()),
-        });
+        changes.push(records::revised(record, records::spec_of(&password)?, Default::default()));
     }
     let admission = plan::join::admit(&request.server_name, &request.desired, &state).map_err(|findings| {
         ApiError::bad_request("this member cannot join: its own keys are wrong").with_findings(findings)

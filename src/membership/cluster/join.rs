@@ -15,7 +15,7 @@ use seedbed_kinds::member::{Member, id_of};
 use seedbed_kinds::records::join_password::JoinPassword;
 use seedbed_kinds::secrets::placeholder::DUMPED;
 use seedbed_model::{
-    Change, Key, Level, MemberId, MemberName, Object, Phase, PlacementPolicy, Put, Secret, Stage, Write,
+    Change, Key, Level, MemberId, MemberName, Object, Phase, PlacementPolicy, Put, Secret, Stage, Write, suggest,
 };
 use seedbed_service::access::caller::Caller;
 use seedbed_service::access::key_derivation::Requester;
@@ -30,9 +30,8 @@ use seedbed_service::replica::Replica;
 use seedbed_service::server::ServerCore;
 use seedbed_store::{Peer, Store};
 
-/// The refusal for a joiner with a password. That of a list ends when all of its members have joined.
-pub const NO_PASSWORD: &str =
-    "the cluster has no trust password, and awaits no listed member: get a token with `seedbed cluster add NAME`";
+/// The refusal for a joiner with a password.
+pub const NO_PASSWORD: &str = "the cluster has no trust password: get a token there with `seedbed cluster add NAME`";
 
 /// Undoes a join unless it was committed, and returns which of the two it is. Both outcomes are final. `may` tells by
 /// the record whether the join belongs to the caller; for others it counts as undone.
@@ -111,8 +110,12 @@ pub async fn check_proof(
                 return Err(ApiError::forbidden_because("the password is not the cluster's trust password"));
             }
             if awaited.is_some_and(|awaited| !awaited.contains(name)) {
-                let text = "the password admits each listed member once: get a token with `seedbed cluster add NAME`";
-                return Err(ApiError::forbidden_because(text));
+                return Err(ApiError::forbidden_because(format!(
+                    "the password admits each listed member once, and {name} is not awaited: for a token, run on a member: {} \
+                     (or, if {name} has lost its state, {})",
+                    suggest!("cluster add {}", name).plain(),
+                    suggest!("cluster replace {}", name).plain()
+                )));
             }
             if server.passwords.fits(&Secret::new(DUMPED), &stored, Requester::Stranger).await? {
                 let text = "the cluster's trust password is the placeholder of a dump: set core.trust_password there";

@@ -180,7 +180,8 @@ impl ImportRequest {
 
     /// The number of ids that a container of LXD or Incus needs for the owners of its files, if it would have too few here.
     async fn needed_id_count(&self, server: &ServerCore, own: &Described, file: &str) -> Result<Option<u32>, ApiError> {
-        let Some(map_there) = own.config.value("volatile.idmap.next") else { return Ok(None) };
+        let map_there = own.config.value("volatile.idmap.next").filter(|_| self.kind == BackupType::Container);
+        let Some(map_there) = map_there else { return Ok(None) };
         let store = server.replica.store();
         let profile = |name: &String| ObjectPath::new(&Profile, self.project.clone(), name).object(&store).ok();
         let inherited = own.profiles.iter().filter_map(profile).map(|profile| profile.spec.config());

@@ -28,7 +28,7 @@ pub fn while_watching(lab: &Lab, page: &mut Page, more: impl FnOnce(&mut Page)) 
 fn the_readme_validates_applies_and_watches() {
     with_daemons(1, "linux", |lab| {
         while_watching(lab, &mut Page::section("README.md", "Validate, apply, watch"), |_| {
-            lab.sh(0, "seedbed init --preseed site/host.yaml; sed -i 's/cpu: 1/cpu: 2/' site/host.yaml", &[]);
+            lab.sh(0, "sed -i 's/cpu: 1/cpu: 2/' site/host.yaml", &[]);
             lab.until("seedbed profile get default limits.cpu | grep -x 2 && grep -e '->' watch.log");
         });
     });

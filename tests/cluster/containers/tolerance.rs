@@ -143,6 +143,20 @@ fn every_start_by_a_client_makes_the_snapshot_of_startup() {
 }
 
 #[test]
+fn a_secret_file_is_in_no_image_under_any_of_its_names() {
+    with_members(1, |lab| {
+        let files = "{/key: {secret: hush-key}, /a: {content: open-a}}";
+        lab.write("db.yaml", &format!("instances: [{{name: db, image: busybox, state: running, files: {files}}}]"));
+        lab.sh(0, "seedbed apply db.yaml; seedbed exec db -- busybox ln /key /linked; seedbed stop db --force", &[]);
+        lab.sh(0, "seedbed publish db --alias ours --public --compression none", &[]);
+        lab.sh(0, "mkdir ours; seedbed image export ours ours", &[]);
+        let found = lab.sh(0, "grep -aoE 'hush-key|open-a' ours/*", &["open-a"]);
+        assert!(!found.contains("hush"), "{found}");
+        run(lab, "delete db");
+    });
+}
+
+#[test]
 fn the_files_of_an_image_are_gone_when_its_deletion_is_answered() {
     with_members(3, |lab| {
         let image = lab.nodes[0].get("/1.0/images/aliases/busybox").expect("the alias");

@@ -191,6 +191,7 @@ fn a_machine_joins_when_it_speaks_the_level_of_the_cluster_whatever_the_others_r
         three.run_ok(&init);
         wait_levels(lab, OLD, [NEW, NEW, OLD]);
 
+        lab.trust_password();
         one.run_ok(&["cluster", "remove", "node3"]);
         one.run_ok(&["cluster", "upgrade", "--finalize"]);
         wait_for("the next level", TIMEOUT, || upgrade(one)["level"] == NEW);

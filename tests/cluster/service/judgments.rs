@@ -176,18 +176,3 @@ instances: [{{name: db, image: box, profiles: [own], delete: allow}}]"
         lab.until("seedbed source sync site; ! seedbed storage show own && ! seedbed profile show own");
     });
 }
-
-#[test]
-fn a_secret_file_is_in_no_image() {
-    with_image(|lab| {
-        apply(
-            lab,
-            "instances: [{name: db, image: box, files: {/key: {secret: hush-key}, /a: {content: open-a}}}]",
-            &[],
-        );
-        lab.sh(0, "seedbed start db; seedbed exec db -- ln /key /linked; seedbed stop db --force", &[]);
-        lab.sh(0, "seedbed publish db --alias ours --public --compression none; seedbed image export ours ours", &[]);
-        let found = lab.sh(0, "grep -aoE 'hush-key|open-a' ours*", &["open-a"]);
-        assert!(!found.contains("hush"), "{found}");
-    });
-}

@@ -45,7 +45,8 @@ fn commands_use_the_variables_and_layers_of_their_source() {
         lab.sh(1, "seedbed plan site/prod --source typo", &["there is no source `typo`"]);
         lab.sh(2, "seedbed plan site/base --overlay site/test --source site", &["SB233", "8 -> 2"]);
         lab.sh(0, "seedbed plan - --overlay site/prod --source site <site/base/a.yaml", &[]);
-        lab.sh(0, "echo a.yaml >.seedbedignore; seedbed plan site --source site", &["working directory"]);
+        lab.sh(1, "echo a.yaml >.seedbedignore; seedbed plan site --source site", &["contains no manifest"]);
+        lab.sh(0, "rm .seedbedignore", &[]);
         lab.sh(0, "seedbed source set site --var DOMAIN=two.test", &[]);
         lab.until("seedbed profile get web user.domain | grep two.test");
         assert_ne!(digest(), first);

@@ -64,7 +64,8 @@ fn an_imported_container_gets_the_ids_that_the_owners_of_its_files_need() {
         for (owner, count) in [(65_535, ""), (100_000, "196608")] {
             let script = format!("touch container/rootfs/file; chown {owner} container/rootfs/file");
             let import = import(lab, &index, &script).replace("--project shop", "--storage data");
-            assert_eq!(run(lab, &[&import, "config get c1 security.idmap.size", "delete c1"]), count);
+            assert_eq!(run(lab, &[&import, "config get c1 security.idmap.size"]), count);
+            run(lab, &["delete c1"]);
         }
     });
 }

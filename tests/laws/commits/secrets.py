@@ -76,8 +76,8 @@ class Session:
         for apply in json.loads(self.server.seedbed("history", "--format", "json").out)[:3]:
             self.check(self.server.seedbed("history", "show", str(apply["revision"])))
         if self.is_seedbed:
-            self.check(self.server.seedbed("audit", "--format", "json"))
-            self.check(self.server.attempt("reviewer export --with-sources"))
+            self.check(self.server.seedbed("audit", "list", "--format", "json"))
+            self.check(self.server.attempt("reviewer status --format json"))
         else:
             self.check(Answer(0, "", json.dumps(self.server.get("/1.0/profiles?recursion=1"))))
 

@@ -111,6 +111,7 @@ fn access_lists_high_ids_and_holes_are_kept_and_both_formats_are_imported() {
         for (file, name) in [("web.tar", "first"), ("web2.tar", "second")] {
             new.run(&format!("backup import {file} {name}"));
             assert_files_kept(server, name);
+            assert_eq!(new.get(&format!("/1.0/instances/{name}"))["config"]["security.idmap.size"], "1572864");
             assert_eq!(new.get(&format!("/1.0/instances/{name}/snapshots/early"))["name"], "early");
         }
         new.run("storage volume import data home2.tar again");

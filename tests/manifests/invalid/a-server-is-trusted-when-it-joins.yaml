@@ -1,0 +1,2 @@
+certificates:
+- {name: node2, type: server, certificate: MIIB}
