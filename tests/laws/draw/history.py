@@ -11,8 +11,8 @@ from . import backups, detours, edits, replication, requests, services, sites
 LENGTH = 14
 RELEASES = 2
 DETOURS = 3
-WAYS = ("apply", "apply", "canary", "plan file", "named plan", "watch")
-# There `watch` always owns what it applies, so only the sources use it.
+# `watch` always owns what it applies, so only the sources use it.
+WAYS = ("apply", "apply", "canary", "plan file", "named plan", "apply")
 WAYS_TO_A_SERVER = ("apply", "apply", "plan file", "apply")
 INSTANCE_ACTS = ("snapshot", "backup", "restore", "restart", "stop", "annotate", "tamper", "delete")
 

@@ -11,7 +11,6 @@ BY_HAND = {
     "canary": "seedbed apply draft/hand --canary",
     "plan file": "seedbed plan draft/hand --out saved.plan; [ $? = 2 ] && seedbed apply saved.plan",
     "named plan": "seedbed plan draft/hand --save plan{number}; [ $? = 2 ] && seedbed apply --plan plan{number}",
-    "watch": "seedbed watch draft/hand --once",
 }
 PLAIN_SECRET = "a saved plan would contain the secret"
 
