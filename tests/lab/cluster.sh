@@ -19,7 +19,17 @@ kill_member() { kill -9 "$(cat "$1.pid")" && within 60 test ! -e "/proc/$(cat "$
 is_silent() { seedbed status -f json | tr -d ' \n' | grep -q "\"name\":\"$1\",\"reachable\":false"; }
 is_offline() { seedbed cluster list | grep -q "$1.*OFFLINE"; }
 await_silence() { within 120 is_silent "$1"; }
-join_member() { start_member "$1" && on "$1" init --preseed cluster.yaml; }
+
+# join_member MEMBER: lets a member join again. The password of the list admits it only once, so it is the trust password meanwhile.
+join_member() {
+    local other code=0
+    for other in node[0-9]; do
+        [ "$other" != "$1" ] && on "$other" config set core.trust_password=hush-cluster-password >/dev/null 2>&1 && break
+    done
+    { start_member "$1" && on "$1" init --preseed cluster.yaml; } || code=$?
+    on "$other" config unset core.trust_password >/dev/null 2>&1
+    return "$code"
+}
 
 # cluster MEMBER…: forms a cluster with three pools and three images.
 cluster() {

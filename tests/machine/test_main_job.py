@@ -194,6 +194,7 @@ class FirstManifest(ThreeMachines):
         before, _, after = third.rpartition(two.address)
         for guest in [one, three]:
             guest.run("cat >cluster.yaml", before + three.address + after)
+        self.type(one, "seedbed config set core.trust_password=sekret")
         self.type(three, "seedbed init --preseed cluster.yaml")
         self.type(one, "seedbed apply cluster.yaml")
 
