@@ -186,7 +186,7 @@ fn with_returning(
         plan.list_exchanged_disks(stored);
     }
     if past.is_none() {
-        plan.warn_of_moved_paths(hosts, stored);
+        plan.note_moved_paths(hosts, stored);
     }
     plan.promise_retention(stored);
     plan.restore_roots(*past, stored);

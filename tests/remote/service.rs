@@ -326,7 +326,7 @@ instances: [{{name: svc-disks, image: tiny, state: running, devices: {{root: {{t
             inside(&format!("mkdir -p /srv; echo -n {text} >/srv/own"));
         }
         server.write("both.yaml", &app(file, disk));
-        assert_has(&server.seedbed(2, "plan both.yaml"), &["no rollback restores it"]);
+        assert_has(&server.seedbed(2, "plan both.yaml"), &["is kept as /srv/.own.replaced-"]);
         assert_has(&server.seedbed(1, "apply both.yaml --rollback"), &["the same apply attaches its disk"]);
         server.apply(&app("", disk), "");
         assert_eq!(inside("cat /srv/own"), "volume");
@@ -339,6 +339,17 @@ instances: [{{name: svc-disks, image: tiny, state: running, devices: {{root: {{t
         inside("echo -n later >/srv/own");
         assert_has(&server.seedbed(0, "rollback"), &["/srv/own is not rolled back"]);
         assert_eq!(inside("cat /srv/own"), "later");
+
+        server.apply(&app("", disk), "");
+        inside("echo -n precious >/srv/own; rm -f /srv/.own.*");
+        server.apply(&app("", ""), "");
+        server.apply(&app(file, disk), "");
+        assert_eq!(inside("cat /srv/own /srv/.own.replaced-*"), "newprecious");
+
+        inside("echo -n dear >/srv/own; rm /srv/.own.*");
+        server.sh("lxc delete --force svc-disks");
+        server.apply(&app(file, disk), "");
+        assert_eq!(inside("cat /srv/own /srv/.own.replaced-*"), "newdear");
     });
 }
 

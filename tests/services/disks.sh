@@ -139,9 +139,15 @@ same "$(inside $app 'busybox cat /srv/own; echo mine >/srv/own')" newer
 section "a trial does not replace the file of a new disk at a declared path"
 deploy first /mnt '/srv/own: {content: declared}'
 manifest first /srv '/srv/own: {content: declared}'
-expect 2 'no rollback restores it' seedbed plan site.yaml
+expect 2 'is kept as /srv/.own.replaced-' seedbed plan site.yaml
 expect 1 'the same apply attaches its disk' seedbed apply site.yaml --rollback --timeout "${PATIENCE}s"
 is_restored /mnt
+
+section "a plain apply keeps that file beside the declared one"
+before=$(cat "$own")
+deploy first /srv '/srv/own: {content: declared}'
+same "$(inside $app 'busybox cat /srv/own /srv/.own.replaced-*')" "declared$before"
+inside $app 'busybox mv /srv/.own.replaced-* /srv/own'
 
 section "the member dies while it discards the replaced root"
 expect 0 '' seedbed delete $app --force

@@ -9,9 +9,10 @@ use crate::report::Plan;
 use crate::rules::effective::is_instance;
 use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::instance::service::FILES;
+use seedbed_kinds::instance::service::file_disks::copy_path;
 use seedbed_kinds::instance::service::files::disk_of;
 use seedbed_kinds::instance::{InstanceSpec, expanded};
-use seedbed_model::{ClusterState, Code, CollectMap as _, Key, printable};
+use seedbed_model::{ClusterState, Code, CollectMap as _, Finding, Key, Severity, printable};
 
 /// A path that is declared before or after a plan, and whose disk changes. A renamed or moved volume is the same disk.
 pub struct MovedPath {
@@ -62,17 +63,17 @@ impl Plan {
         moved
     }
 
-    /// Warns of the files that it overwrites without a saved copy. A member saves one when a path is declared first.
-    pub(crate) fn warn_of_moved_paths(&mut self, hosts: HostedBy, state: &ClusterState) {
-        for it in
-            self.moved_paths(state).iter().filter(|it| it.overwrites && (it.was_declared || hosts == HostedBy::Lxd))
-        {
+    /// Says where the files go that it replaces and that no rollback restores. A member saves one when a path is declared first.
+    pub(crate) fn note_moved_paths(&mut self, hosts: HostedBy, state: &ClusterState) {
+        let is_set_aside = |moved: &MovedPath| moved.overwrites && (moved.was_declared || hosts == HostedBy::Lxd);
+        for MovedPath { instance, path, .. } in self.moved_paths(state).into_iter().filter(is_set_aside) {
+            let copy = copy_path(&path, "*");
             let text = format!(
-                "{}: if its new disk has {}, that is overwritten, and no rollback restores it",
-                it.instance,
-                printable(&it.path)
+                "{instance}: if its new disk has another {}, that is kept as {}",
+                printable(&path),
+                printable(&copy)
             );
-            self.notes.push(Code::NoRollback.warning(text).helping("take a snapshot of the volume first"));
+            self.notes.push(Finding { severity: Severity::Note, ..Code::NoRollback.warning(text) });
         }
     }
 }

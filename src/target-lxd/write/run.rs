@@ -262,7 +262,8 @@ impl<'a> ApplyRun<'a> {
         step: &WriteStep<'_>,
         is_new_root: bool,
     ) -> Result<(), TargetError> {
-        service.spare(&step.unsaved_paths).await?;
+        let is_new = step.planned.action == Action::Create;
+        service.spare((self.inventory, &mut self.stored), &step.unsaved_paths, is_new).await?;
         service.write_files((self.inventory, &mut self.stored), &step.planned.fields, is_new_root).await
     }
 

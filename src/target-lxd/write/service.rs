@@ -8,7 +8,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use seedbed_host::HostError;
 use seedbed_host::health::{CheckFailure, HealthState, HealthTracker};
-use seedbed_kinds::instance::service::file_disks::{NEW_DISK, not_restorable};
+use seedbed_kinds::instance::service::file_disks::{NEW_DISK, not_restorable, set_aside};
 use seedbed_kinds::instance::service::file_record::SyncRecord;
 use seedbed_kinds::instance::service::file_sync::FileSync;
 use serde_json::Value;
@@ -128,20 +128,38 @@ impl<'a> InstanceService<'a> {
         written.await.map_err(|error| self.failure(&error))
     }
 
-    /// In a trial, refuses to replace an existing file at one of these paths. Only a running instance shows its disks.
-    pub async fn spare(&self, paths: &[String]) -> Result<(), TargetError> {
-        if paths.is_empty() || !self.control.is_on_trial() || self.secrets_if_running().await?.is_none() {
+    /// Sets the files aside that declarations replace and that the record of the apply lacks: those at the `moved` paths, which a trial
+    /// does not replace, and those on the disks of an instance that `is_new`. Only a running instance shows its disks.
+    pub async fn spare(
+        &self,
+        inventory: StoredInventory<'_>,
+        moved: &[String],
+        is_new: bool,
+    ) -> Result<(), TargetError> {
+        let files = files::of(self.spec);
+        if files.is_empty() || moved.is_empty() && !is_new {
             return Ok(());
         }
-        for (path, file) in files::of(self.spec).iter().filter(|(path, _)| paths.contains(path)) {
+        let answer: Value = self.guest.client.get(&paths::of_object(self.guest.instance, None)).await?;
+        if instance::power(&answer) != Some(PowerState::Running) {
+            return Ok(());
+        }
+        let devices = decode::value(&answer["expanded_devices"]).unwrap_or_default();
+        let is_unsaved = |path: &String| moved.contains(path) || is_new && !files::disk_of(path, &devices).is_empty();
+        let guest = self.server_guest(inventory, false);
+        for (path, file) in files.iter().filter(|(path, _)| is_unsaved(path)) {
             let found = GuestFile::read(self.guest.client, self.guest.instance, path).await;
-            if found != GuestFile::Missing && !found.satisfies(file) {
+            if found == GuestFile::Missing || found.satisfies(file) {
+                continue;
+            }
+            if self.control.is_on_trial() && !is_new {
                 let refusal = self.failure(&not_restorable(path, NEW_DISK));
                 return Err(failed(format!(
                     "{}; delete the file first, or apply it without --rollback",
                     refusal.message
                 )));
             }
+            set_aside(&guest, path).await.map_err(|error| self.failure(&error))?;
         }
         Ok(())
     }

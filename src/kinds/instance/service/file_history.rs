@@ -228,6 +228,6 @@ pub(super) fn trim(all: &mut BTreeMap<String, PathHistory>) {
     }
 }
 
-fn digest(content: Option<&SavedContent>) -> String {
+pub(super) fn digest(content: Option<&SavedContent>) -> String {
     HEXLOWER.encode(&Sha256::digest(serde_json::json!(content).to_string())[..8])
 }

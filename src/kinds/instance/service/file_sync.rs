@@ -29,6 +29,8 @@ const RUN: [&str; 2] = ["/run", "/var/run"];
 struct FileWork {
     /// The new content of each path.
     writes: BTreeMap<String, SavedContent>,
+    /// The paths whose files are [set aside](file_disks::set_aside) first.
+    unsaved: Vec<String>,
     /// The record that has to be stored before the writes, and the one for afterwards.
     before: SyncRecord,
     after: SyncRecord,
@@ -202,9 +204,12 @@ impl FileSync<'_> {
         let all = files.keys().chain(before.history.keys()).chain(before.record.deletable.keys());
         let paths: BTreeSet<String> =
             all.map(|it| file_disks::path_of(it).to_owned()).filter(|path| !is_below(path, mounts)).collect();
+        let mut unsaved = Vec::new();
         for path in &paths {
             let disk = disk_of(path, &self.devices);
-            file_disks::follow(self.guest, &mut before.history, (path, files.get(path)), &disk).await?;
+            if file_disks::follow(self.guest, &mut before.history, (path, files.get(path)), &disk).await? {
+                unsaved.push(path.clone());
+            }
         }
         let (mut writes, mut next) = (BTreeMap::new(), before.history.clone());
         let (mut saved, mut changed) = (Vec::new(), Vec::new());
@@ -233,7 +238,7 @@ impl FileSync<'_> {
             return Err(not_restorable(path, &format!("an instance saves at most {} KiB", SAVED_BYTES_MAX >> 10)));
         }
         before.record = before.record.before_writing(files, &changed);
-        Ok(FileWork { writes, after: SyncRecord { history: next, is_new: false, ..before.clone() }, before })
+        Ok(FileWork { writes, unsaved, after: SyncRecord { history: next, is_new: false, ..before.clone() }, before })
     }
 
     /// The content that a path is to get; `None` if it stays as it is.
@@ -263,8 +268,11 @@ impl FileSync<'_> {
     async fn write(
         &self,
         stored: Option<&SyncRecord>,
-        FileWork { writes, before, mut after }: FileWork,
+        FileWork { writes, unsaved, before, mut after }: FileWork,
     ) -> Result<(SyncRecord, Result<(), HostError>), HostError> {
+        for path in &unsaved {
+            file_disks::set_aside(self.guest, path).await?;
+        }
         if stored != Some(&before) {
             self.guest.save(&before).await?;
         }
