@@ -23,7 +23,7 @@ use seedbed_replication::{MemberReplication, ReplicationService};
 use seedbed_service::peers::prerequisites::MemberInstances;
 use seedbed_service::peers::volumes::MemberVolumes;
 use seedbed_service::{Events, Operations, Peers, Replica, ServerCore, Trust};
-use seedbed_workloads::{ImageQueue, OtherMembers, Workloads};
+use seedbed_workloads::{ImageQueue, OtherMembers, StartupSnapshots, Workloads};
 
 /// The states of a member's features.
 pub struct Assembly {
@@ -48,8 +48,16 @@ pub async fn assemble(options: &DaemonOptions) -> Result<Assembly, DaemonError> 
     let image_queue = Arc::new(ImageQueue::new(Arc::clone(&replica)));
     let moves = Arc::new(MemberReplication::new(Arc::clone(&replica), Arc::clone(&peers)));
     let (events, ports) = (Arc::new(Events::default()), Arc::new(Ports::default()));
+    let start_snapshots = Arc::new(StartupSnapshots::default());
     let server = Arc::new(ServerCore {
-        cluster: cluster_services(&host, &replica, &peers, Arc::clone(&image_queue), Arc::clone(&moves)),
+        cluster: cluster_services(
+            &host,
+            &replica,
+            &peers,
+            Arc::clone(&image_queue),
+            Arc::clone(&moves),
+            Arc::clone(&start_snapshots),
+        ),
         host,
         replica,
         joining: watch::Sender::new(None),
@@ -73,6 +81,7 @@ pub async fn assemble(options: &DaemonOptions) -> Result<Assembly, DaemonError> 
         environment: machine::environment(),
         crash: options.crash,
     });
+    start_snapshots.attach(&server);
     let replication = Arc::new(ReplicationService::new(Arc::clone(&server), Arc::clone(&moves)));
     let frontend = Arc::new(Frontend {
         server: Arc::clone(&server),
@@ -108,6 +117,7 @@ fn cluster_services(
     peers: &Arc<Peers>,
     image_queue: Arc<ImageQueue>,
     replication: Arc<MemberReplication>,
+    start_snapshots: Arc<StartupSnapshots>,
 ) -> ClusterServices {
     let (probes, containers) = (Arc::default(), Arc::clone(&host.containers));
     ClusterServices {
@@ -126,6 +136,7 @@ fn cluster_services(
         probes,
         backup_catalog: Arc::new(StoredTargets(Arc::clone(replica))),
         replication,
+        start_snapshots,
     }
 }
 

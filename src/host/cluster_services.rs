@@ -9,7 +9,7 @@ use super::transfer::VolumePeers;
 use super::{
     DesiredVolume, Host, HostError, HostFuture, ImageCatalog, ImageSource, NoSource, ObservedVolume, VolumeId,
 };
-use seedbed_model::{Key, Revision};
+use seedbed_model::{Key, Revision, Spec};
 
 /// Everything that an actuator works with. Cheap to clone.
 #[derive(Clone)]
@@ -41,6 +41,8 @@ pub struct ClusterServices {
     pub replication: Arc<dyn ReplicationServices>,
     /// The data that is to be kept.
     pub retirements: Arc<dyn Retirements>,
+    /// The snapshots of `@startup`.
+    pub start_snapshots: Arc<dyn StartSnapshots>,
 }
 
 /// The data that the cluster keeps when an object gives it up.
@@ -109,6 +111,28 @@ impl ForgottenSnapshots for NoSource {
     }
 }
 
+/// The records of the snapshots that a member takes before it starts an instance.
+pub trait StartSnapshots: Send + Sync {
+    /// Commits the request for one, and returns the instance with it. `None` if an earlier attempt at the same start has had its turn.
+    fn request<'a>(&'a self, instance: &'a Key) -> HostFuture<'a, Option<Spec>>;
+
+    /// Takes that request back.
+    fn withdraw<'a>(&'a self, instance: &'a Key, cause: &'a HostError) -> HostFuture<'a, ()>;
+
+    /// Notes that the instance has started, so that its next start gets another snapshot.
+    fn note_start(&self, _instance: &Key) {}
+}
+
+impl StartSnapshots for NoSource {
+    fn request<'a>(&'a self, _: &'a Key) -> HostFuture<'a, Option<Spec>> {
+        Box::pin(async { Ok(None) })
+    }
+
+    fn withdraw<'a>(&'a self, _: &'a Key, _: &'a HostError) -> HostFuture<'a, ()> {
+        Box::pin(async { Ok(()) })
+    }
+}
+
 impl Default for ClusterServices {
     fn default() -> Self {
         Self {
@@ -121,6 +145,7 @@ impl Default for ClusterServices {
             backup_catalog: Arc::new(NoSource),
             replication: Arc::new(NoSource),
             retirements: Arc::new(NoSource),
+            start_snapshots: Arc::new(NoSource),
         }
     }
 }

@@ -43,7 +43,9 @@ pub use bridge_part::{
 pub use cidr::{Cidr, CidrError, Family, number};
 pub use clock::Clock;
 pub use cluster_clock::ClusterClock;
-pub use cluster_services::{ClusterServices, ForgottenSnapshots, MemberServices, Prerequisites, Retirements};
+pub use cluster_services::{
+    ClusterServices, ForgottenSnapshots, MemberServices, Prerequisites, Retirements, StartSnapshots,
+};
 pub use containers::{
     Account, Bandwidth, ContainerEntry, ContainerLog, ContainerMedium, ContainerState, ContainerStep, Containers, Cpus,
     DesiredContainer, Device, DeviceChanges, Disk, DiskSource, Ending, Engine, ExecRequest, Execution,

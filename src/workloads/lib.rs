@@ -18,4 +18,5 @@ pub use images::queue::ImageQueue;
 pub use instances::recordings::Recordings;
 pub use loops::start_loops;
 pub use routes::routes;
+pub use snapshots::unattended::StartupSnapshots;
 pub use state::Workloads;

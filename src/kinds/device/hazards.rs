@@ -7,7 +7,6 @@ use seedbed_host::{Protocol, ProxyAddress};
 use seedbed_model::{ClusterState, Code, Config, Finding, Key, Spec, read_bool};
 
 const PRIVILEGED: &str = "security.privileged";
-const SCHEDULE: &str = "snapshots.schedule";
 const SSH_PORT: u16 = 22;
 /// The values of `image.os` that stand for another init system.
 const WITHOUT_SYSTEMD: [&str; 5] = ["alpine", "busybox", "devuan", "openwrt", "voidlinux"];
@@ -15,7 +14,7 @@ const WITHOUT_SYSTEMD: [&str; 5] = ["alpine", "busybox", "devuan", "openwrt", "v
 /// Whether an instance or a profile has a key that the other functions look for.
 pub fn may_have(spec: &Spec) -> bool {
     let devices = spec.0.get("devices").and_then(|it| it.as_object());
-    spec.config_entries().any(|(name, _)| name == PRIVILEGED || name == SCHEDULE)
+    spec.config_entries().any(|(name, _)| name == PRIVILEGED)
         || devices.is_some_and(|all| all.values().any(|it| it.get("nat").is_some()))
 }
 
@@ -28,12 +27,6 @@ pub fn confined_systemd(config: &Config) -> Option<Finding> {
     let text = "on a member with AppArmor, systemd cannot start the network of a privileged container; unset `security.privileged`, or set `security.nesting`, which weakens its confinement";
     (is_on(config, PRIVILEGED) && !may_mount && !WITHOUT_SYSTEMD.contains(&system.as_str()))
         .then(|| Code::UnsupportedInInstance.warning(text))
-}
-
-/// The warning for a schedule with `@startup`.
-pub fn startup_snapshots(config: &Config) -> Option<Finding> {
-    let text = "`@startup` takes no snapshot when a manifest or a boot starts an instance; add a time such as `@daily`";
-    config.value(SCHEDULE)?.eq_ignore_ascii_case("@startup").then(|| Code::UnsupportedInInstance.warning(text))
 }
 
 /// A warning for each proxy with `nat` that takes the API or SSH from the address of a member.

@@ -10,7 +10,7 @@ use super::service::awaited_volumes::{await_arriving_volumes, await_restored_vol
 use super::service::member_files::MemberFiles;
 use super::service::probing;
 use super::steps::{ObservedInstance, Step, absent, desired_power, present};
-use super::{InstanceSpec, grants, host_paths, readiness, templates, volumes};
+use super::{InstanceSpec, grants, host_paths, readiness, start_snapshot, templates, volumes};
 use crate::data::RootOrigin;
 use crate::data::machine_name;
 use crate::data::{DataSource, disposal};
@@ -165,7 +165,7 @@ impl Actuator for InstanceActuator {
             Step::Root(volume, step) => disposal::act(member, &local.key, volume, step, context).await,
             Step::StillRoot(volume, step) => act_while_frozen(host, &findable(local), (volume, step), context).await,
             Step::Reserve(wanted) => addresses::reserve(host, &machine_name(&local.key), wanted).await,
-            Step::Container(ContainerStep::Start) => start(member, local).await,
+            Step::Container(ContainerStep::Start) => start(member, local, context).await,
             Step::Files(_) => MemberFiles::new(member, local, &findable(local).root).while_running().await,
             Step::AwaitOthers => match cluster.prerequisites.unmet(&local.key, &local.spec.after).await? {
                 Some(cause) => Err(HostError::transient("start it", ReasonCode::AwaitsOthers, cause)),
@@ -174,7 +174,7 @@ impl Actuator for InstanceActuator {
             Step::RestartUnhealthy => {
                 shut_down_for_restart(host, local).await?;
                 cluster.probes.record_restart(&machine_name(&local.key));
-                start(member, local).await
+                start(member, local, context).await
             }
             Step::Container(step @ ContainerStep::Plug) => {
                 await_arriving_volumes(local, "change its devices")?;
@@ -262,6 +262,7 @@ async fn release_disks(member: &MemberServices, local: &Local<InstanceSpec>, ste
 async fn start(
     member @ MemberServices { host, cluster }: &MemberServices,
     local: &Local<InstanceSpec>,
+    context: &StepContext,
 ) -> Result<(), HostError> {
     // The machine itself refuses a start under a lease that has ended.
     if cluster.replication.needs_lease(&local.key, local.uid)?
@@ -273,11 +274,13 @@ async fn start(
     check_requirements(&local.key, &config, host.hardware.has_cgroup_v1())?;
     await_arriving_volumes(local, "start it")?;
     await_restored_volumes(host, local).await?;
+    start_snapshot::take(member, local, &config, context).await;
     let container = findable(local);
     let files = MemberFiles::new(member, local, &container.root);
     let has_run = templates::apply(host, local, &container).await?;
     files.before_start(has_run).await?;
     host.containers.act(&container, &ContainerStep::Start).await?;
+    cluster.start_snapshots.note_start(&local.key);
     // The files on its disks can be reached only now.
     files.while_running().await
 }

@@ -44,6 +44,7 @@ pub mod service;
 mod settings;
 pub mod snapshots;
 mod start_keys;
+mod start_snapshot;
 mod steps;
 mod templates;
 #[cfg(test)]

@@ -96,7 +96,6 @@ fn of_instance(key: &Key, state: &ClusterState) -> Vec<Finding> {
     let all = expanded(key, &spec, state);
     let mut warnings = hazards::captured_ports(&all.devices, state);
     warnings.extend(hazards::confined_systemd(&all.config).filter(|_| !spec.image.is_empty()));
-    warnings.extend(hazards::startup_snapshots(&all.config));
     warnings
 }
 

@@ -5,7 +5,6 @@ use serde_json::Value;
 
 use super::place;
 use super::progress::follow;
-use crate::snapshots::unattended;
 use seedbed_api::{ApiError, InstanceStatePut};
 use seedbed_host::Power;
 use seedbed_kinds::instance::power::wanted;
@@ -122,7 +121,7 @@ pub async fn change(
     let path = place::path(instance.key.project.clone(), &instance.key.name);
     let switch = Switch { server, caller, path: &path, handle };
     match action {
-        PowerAction::Start => switch.start(instance).await,
+        PowerAction::Start => switch.to(PowerState::Running, None).await,
         PowerAction::Unfreeze => switch.to(PowerState::Running, None).await,
         PowerAction::Freeze => switch.to(PowerState::Frozen, None).await,
         PowerAction::Restart(stop) => {
@@ -138,7 +137,7 @@ pub async fn change(
                 let message = format!("{}; {} was not restarted", error.message, instance.key);
                 return Err(ApiError { message, ..error });
             }
-            switch.start(instance).await
+            switch.to(PowerState::Running, None).await
         }
         PowerAction::Stop(stop) => {
             switch.to(PowerState::Stopped, Some(stop)).await?;
@@ -169,11 +168,6 @@ struct Switch<'a> {
 }
 
 impl Switch<'_> {
-    async fn start(&self, instance: &Object) -> Result<(), ApiError> {
-        unattended::before_start(self.server, instance).await;
-        self.to(PowerState::Running, None).await
-    }
-
     /// Commits the request, and waits for the member. The inner error leaves the request open.
     async fn attempt(&self, state: PowerState, stop: Option<StopRequest>) -> Result<Result<(), ApiError>, ApiError> {
         let key = change::begin_power(self.server, self.caller, self.path, state, stop).await?;

@@ -132,12 +132,17 @@ fn a_restart_that_has_failed_does_not_stop_the_container_later() {
 }
 
 #[test]
-fn every_start_by_a_client_makes_the_snapshot_of_startup() {
+fn every_start_makes_the_snapshot_of_startup() {
     with_members(1, |lab| {
         run(lab, "launch busybox c1 -c 'snapshots.schedule=@startup, @yearly'");
         run(lab, "launch busybox c2 -c snapshots.schedule=@yearly");
         run(lab, "restart --force c1 c2");
         assert_eq!(run(lab, "list -f csv -c nsS"), "c1,RUNNING,2\nc2,RUNNING,0");
+        run(lab, "stop --force c1");
+        lab.write("c1.yaml", "instances: [{name: c1, state: running}]");
+        lab.sh(0, "seedbed apply c1.yaml; seedbed plan c1.yaml", &[]);
+        assert_eq!(run(lab, "list c1 -f csv -c nsS"), "c1,RUNNING,3");
+        run(lab, "restore c1 snap2");
         run(lab, "delete --force c1 c2");
     });
 }

@@ -24,7 +24,7 @@ instances: [{{name: a, image: {image}}}, {{name: b, image: {image}}}]"
     for (config, expected) in [
         ("security.privileged: true", 1),
         ("security.privileged: true, security.nesting: true", 0),
-        ("snapshots.schedule: '@startup'", 1),
+        ("snapshots.schedule: '@startup'", 0),
         ("snapshots.schedule: '@daily'", 0),
     ] {
         let mut world = World::with_members(1);
