@@ -104,11 +104,11 @@ pub struct LocatedPath {
     pub path: PathBuf,
 }
 
-/// Finds the checkout of a path. All pipes are the same file.
+/// Finds the checkout of a path. All pipes have the same path.
 pub fn locate_in_checkout(path: &str) -> LocatedPath {
     let is_lasting = path != Source::STDIN && !path.starts_with("/dev/") && !path.starts_with("/proc/");
     let Some(absolute) = std::path::absolute(path).ok().filter(|_| is_lasting) else {
-        return LocatedPath { checkout: None, path: PathBuf::from("/dev/stdin") };
+        return LocatedPath { checkout: None, path: PathBuf::from(seedbed_model::ReadFiles::PIPE) };
     };
     let absolute = without_parent_steps(&absolute);
     let checkout = enclosing::checkout_of(&absolute);

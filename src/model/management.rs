@@ -121,6 +121,11 @@ pub struct ReadFiles {
     pub server_keys: BTreeMap<String, String>,
 }
 
+impl ReadFiles {
+    /// The path of every pipe.
+    pub const PIPE: &str = "/dev/stdin";
+}
+
 impl Policy {
     /// The value of `delete` in manifests.
     pub fn delete_word(may_delete: bool) -> &'static str {

@@ -22,10 +22,32 @@ pub fn read_files(input: &Input) -> ReadFiles {
     ReadFiles { paths, server_keys }
 }
 
-/// The last step of the URL of `origin`, which is the same for each protocol. Without one, the name of the directory.
+/// The path in the URL of `origin`, which is the same for each protocol and alias of a host. Without one, the path of the directory.
 fn repository_name(top: &Path) -> String {
     let origin = output(git(top).args(["config", "--get", "remote.origin.url"]));
-    let place = origin.unwrap_or_else(|_| top.to_string_lossy().into_owned());
-    let place = place.trim_end_matches('/').trim_end_matches(".git").trim_end_matches('/');
-    place.rsplit(['/', ':']).next().unwrap_or_default().to_owned()
+    path_in(&origin.unwrap_or_else(|_| top.to_string_lossy().into_owned())).to_owned()
+}
+
+fn path_in(url: &str) -> &str {
+    let path = match url.split_once("://") {
+        Some((_, rest)) => rest.split_once('/').unwrap_or_default().1,
+        None if url.starts_with(['/', '.']) => url,
+        None => url.split_once(':').map_or(url, |(_, path)| path),
+    };
+    path.trim_matches('/').trim_end_matches(".git").trim_end_matches('/')
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_repository_has_one_name_for_each_protocol() {
+        for url in
+            ["https://me:pw@git.example/ops/infra.git/", "ssh://git@git.example:22/ops/infra", "work:ops/infra.git"]
+        {
+            assert_eq!(path_in(url), "ops/infra");
+        }
+        assert_eq!([path_in("file:///srv/infra.git"), path_in("/srv/infra/.git")], ["srv/infra"; 2]);
+    }
 }
