@@ -338,7 +338,7 @@ impl<'s> Loader<'s> {
         let mut findings = in_order(dialect::adapt(findings, self.options.dialect), self.sources);
         // The instances of one `count` have the same findings.
         findings.dedup();
-        self.variables.into_iter().for_each(|variables| secret_variables::mask(&mut findings, variables));
+        self.variables.into_iter().for_each(|variables| secret_variables::mask(&mut findings, variables, self.sources));
         let allowed = self.suppressions.apply(&mut findings, &self.partial);
         references::remove_repeated(&mut findings, self.sources);
         let counts =

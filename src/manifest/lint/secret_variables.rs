@@ -3,6 +3,7 @@
 use serde_json::Value;
 
 use super::values::each_scalar;
+use crate::Source;
 use crate::set::object_set::{ObjectSet, SetObject};
 use crate::yaml::substitute::Variables;
 use seedbed_kinds::directives::{self, SECRETS};
@@ -15,6 +16,7 @@ use seedbed_model::{Code, Finding, Key, Spec, read_bool};
 
 /// A shorter value may be part of any word.
 const MASKED_BYTES_MIN: usize = 4;
+const MASK: &str = "(secret)";
 
 /// The variables with the name of a secret. A switch such as `ALLOW_EMPTY_PASSWORD=true` is none.
 fn secret_ones(variables: &Variables) -> impl Iterator<Item = (&String, &String)> {
@@ -100,14 +102,31 @@ fn refusal(used: &SecretUse) -> Finding {
 }
 
 /// Masks the values of these variables where findings quote them.
-pub fn mask(findings: &mut [Finding], variables: &Variables) {
-    for (_, value) in secret_ones(variables).filter(|(_, value)| value.len() >= MASKED_BYTES_MIN) {
-        for Finding { message, note, help, .. } in findings.iter_mut() {
+pub fn mask(findings: &mut [Finding], variables: &Variables, sources: &[Source]) {
+    for (name, value) in secret_ones(variables) {
+        let is_short = value.len() < MASKED_BYTES_MIN;
+        for finding in findings.iter_mut().filter(|finding| !is_short || is_at_use(finding, name, sources)) {
+            let Finding { message, note, help, .. } = finding;
             for text in help.iter_mut().chain(note).chain([message]) {
-                *text = text.replace(value.as_str(), "(secret)");
+                *text = if is_short { without_quotes_of(value, text) } else { text.replace(value.as_str(), MASK) };
             }
         }
     }
+}
+
+/// Whether the lines of a finding have the variable.
+fn is_at_use(finding: &Finding, name: &str, sources: &[Source]) -> bool {
+    let Some(place) = &finding.place else { return false };
+    let Some(source) = sources.iter().find(|source| source.path == place.file) else { return false };
+    let marked_lines = source.text.get(place.start..place.end).unwrap_or_default().lines().count().max(1);
+    let mut lines = source.text.lines().skip(place.line.saturating_sub(1) as usize).take(marked_lines);
+    lines.any(|line| line.contains(&format!("${{{name}}}")))
+}
+
+/// Masks each quotation with a short value as a whole: the rest of a known word would tell the value.
+fn without_quotes_of(value: &str, text: &str) -> String {
+    let shown = |(at, part): (usize, &'_ str)| if at % 2 == 1 && part.contains(value) { MASK } else { part }.to_owned();
+    text.split('`').enumerate().map(shown).collect::<Vec<_>>().join("`")
 }
 
 #[cfg(test)]
@@ -115,7 +134,7 @@ mod tests {
     use serde_json::json;
 
     use super::*;
-    use crate::{Layers, Loaded, Options, Source, load_layers};
+    use crate::{Layers, Loaded, Options, load_layers};
 
     fn load(layers: &[&str]) -> Loaded {
         let variables = Variables::from([("DB_PASSWORD".to_owned(), "hush4711".to_owned())]);
@@ -138,6 +157,19 @@ mod tests {
         let spec = &loaded.desired.objects[&Key::new("instance", "db")].spec.0;
         assert_eq!(spec[SECRETS], json!(["user.script"]));
         assert_eq!(spec[FILES], json!({"/etc/my.cnf": {"secret": "x hush4711", "mode": "0644"}}));
+    }
+
+    #[test]
+    fn a_short_value_is_masked_where_it_is_used() {
+        let variables = Variables::from([("PIN_SECRET".to_owned(), "q7".to_owned())]);
+        let text =
+            "profiles:\n- {name: a, config: {limits.cpu: 'x${PIN_SECRET}'}}\n- {name: b, config: {limits.cpu: faq7}}";
+        let layers = Layers { layers: &[vec![Source::new("a.yaml", text)]], variables: Some(&variables) };
+        let findings = format!("{:?}", load_layers(&layers, &Options::default()).findings);
+        assert!(
+            !findings.contains("xq7") && findings.contains("`(secret)`") && findings.contains("faq7"),
+            "{findings}"
+        );
     }
 
     #[test]
