@@ -42,6 +42,12 @@ impl NamedPaths<'_> {
         let Some(dir) = self.dir_of_sites() else { return Ok(()) };
         let local = LocalSites::read(dir.clone()).await.map_err(|failure| super::refusal(failure, screen))?;
         let Some(sites) = EnclosingSites::find(&local.file, as_path(&dir), Path::new(""), self.paths).await else {
+            if let Some(path) = self.paths.iter().find(|path| is_in_layer(path, &dir, &local.file)) {
+                let path = printable(path);
+                screen.say(&format!(
+                    "note: the sites of {SITES_FILE} ignore {path}, so their servers and variables do not apply"
+                ));
+            }
             return Ok(());
         };
         // Another source has layers and variables of its own.
@@ -89,6 +95,12 @@ impl NamedPaths<'_> {
         }
         *self.paths = vec![dir];
     }
+}
+
+fn is_in_layer(path: &str, dir: &Path, file: &SitesFile) -> bool {
+    let Ok(real) = Path::new(path).canonicalize() else { return false };
+    let mut layers = file.sites.iter().flat_map(|site| &site.layers);
+    layers.any(|layer| dir.join(layer).canonicalize().is_ok_and(|root| real.starts_with(root)))
 }
 
 fn as_path(dir: &Path) -> String {
