@@ -38,3 +38,10 @@ groups:
     annotations:
       summary: "{{ or $labels.site $labels.job }} has drift that is not repaired"
       description: "seedbed drift --remote REMOTE"
+  - alert: SeedbedControllerUnconverged
+    expr: max by (job, site) (seedbed_watch_unconverged_objects) > 0
+    for: 15m
+    labels: {severity: warning}
+    annotations:
+      summary: "{{ or $labels.site $labels.job }} has objects that are unhealthy or need a restart"
+      description: "seedbed status --remote REMOTE"

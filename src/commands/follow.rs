@@ -9,6 +9,7 @@ use super::session::{Session, failure};
 use super::status_view::{COLUMNS_MAX, Row, StatusView, share};
 use super::time_left::StepTimer;
 use seedbed_model::{Key, Revision};
+use seedbed_target::WaitEnd;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::screen::{Screen, clipped};
 
@@ -87,7 +88,7 @@ pub async fn follow(goal: &Goal<'_>, session: &Session) -> Result<Followed, Fail
     let mut blocked_max = BLOCKED_MAX;
     let mut interrupt = std::pin::pin!(tokio::signal::ctrl_c());
     let ended = loop {
-        let view = StatusView::of(&reply, goal.keys);
+        let view = StatusView::of(&reply, goal.keys).without_shortfalls();
         let is_current = reply.revision >= goal.revision;
         if is_current && (goal.revision > Revision::default() || !view.is_converged()) {
             progress.show(&view);
@@ -112,11 +113,12 @@ pub async fn follow(goal: &Goal<'_>, session: &Session) -> Result<Followed, Fail
         };
         tokio::select! {
             next = next => reply.update(next.map_err(failure)?),
+            () = session.waits.ended(WaitEnd::OtherWork) => break Ended::TimedOut,
             _ = &mut interrupt => break Ended::Interrupted,
         }
     };
     progress.finish(ended);
-    Ok(Followed { ended, view: StatusView::of(&reply, goal.keys), elapsed: start.elapsed() })
+    Ok(Followed { ended, view: StatusView::of(&reply, goal.keys).without_shortfalls(), elapsed: start.elapsed() })
 }
 
 /// Whether a cluster lacks its leader, or a large one lacks more members than usually fail together.

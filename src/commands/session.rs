@@ -20,7 +20,7 @@ use seedbed_manifest::sites::SiteProduct;
 use seedbed_manifest::{self as manifest, Options, Source};
 use seedbed_model::{Outdated, StaleReason, suggest};
 use seedbed_target::TargetErrorKind::{PartlyDone, Refused, Stale, TrialFailed, Unavailable};
-use seedbed_target::{Capability, Target};
+use seedbed_target::{Capability, Target, WaitSwitch};
 use seedbed_target::{Outage, RefusalKind, TargetError, TargetErrorKind};
 use seedbed_target_lxd::info::Info;
 use seedbed_target_lxd::{LxdTarget, product};
@@ -50,6 +50,10 @@ pub struct Session {
     pub client: Client,
     /// The output.
     pub screen: Screen,
+    /// The site of `--site`, for a command that reads none of its files.
+    pub site: Option<String>,
+    /// Ends the waits of its applies.
+    pub waits: Arc<WaitSwitch>,
     /// The server as a target, when it is an LXD or an Incus.
     lxd: Option<Arc<LxdTarget>>,
     /// Why the last answer was outdated, if it was.
@@ -85,7 +89,17 @@ impl Session {
             *last = now;
         };
         let client = client.with_listener(listener).naming_missing_objects();
-        Self { state_dir: state_dir.to_owned(), remote, client, screen, lxd: None, outdated, is_hushed }
+        Self {
+            state_dir: state_dir.to_owned(),
+            remote,
+            client,
+            screen,
+            site: None,
+            waits: Arc::default(),
+            lxd: None,
+            outdated,
+            is_hushed,
+        }
     }
 
     /// Finds out whether `--remote` is an LXD or an Incus. The commands for manifests need to know that.
@@ -123,10 +137,28 @@ impl Session {
             false => "LXD is not running: start its service",
         };
         let client = self.client.socket().map_or(self.client.clone(), |it| Client::foreign_unix_with_hint(it, hint));
-        let lxd = LxdTarget::new(&client, info, product, holder()).with_history_key(REMOTES.history_key());
+        let lxd = LxdTarget::new(&client, info, product, holder())
+            .with_history_key(REMOTES.history_key())
+            .with_waits(Arc::clone(&self.waits));
         let screen = self.screen;
         lxd.on_wait(move |line| screen.say(line));
         Ok(Self { lxd: Some(Arc::new(lxd)), ..self.clone() })
+    }
+
+    /// Another session with the same server, which shares no waits and no earlier reads with this one.
+    ///
+    /// # Errors
+    /// See [`Self::detected`].
+    pub async fn separate(&self) -> Result<Self, Failure> {
+        Self { waits: Arc::default(), lxd: None, ..self.clone() }.detected().await
+    }
+
+    /// The name that the trust store of the server has for a caller, if that is the fingerprint of a certificate.
+    pub async fn trusted_name(&self, caller: &str) -> Option<String> {
+        let path = seedbed_model::is_sha256_hex(caller).then(|| format!("{}/certificates/{caller}", paths::SERVER))?;
+        let certificate: Value = self.client.with_timeout(HINT_LIMIT).get(&path).await.ok()?;
+        let name = certificate["name"].as_str().filter(|name| !name.is_empty())?;
+        Some(seedbed_model::printable(name).into_owned())
     }
 
     /// A session for plans on another server, which has answered with `info`. `None` unless that is an LXD or an Incus.
@@ -333,6 +365,12 @@ pub fn header(outdated: &Outdated, display_time: &DisplayTime) -> String {
     format!("! {outdated}, for {age}: {follows}.\n  Nothing can be changed now: {}.{hint}", outdated.remedy())
 }
 
+/// The state directory of a command without `--state-dir`.
+pub fn usual_state_dir() -> PathBuf {
+    let named = std::env::var_os("SEEDBED_DIR").filter(|dir| !dir.is_empty());
+    named.map_or_else(|| PathBuf::from("/var/lib/seedbed"), PathBuf::from)
+}
+
 /// The socket of a state directory.
 pub fn socket(state_dir: &Path) -> std::path::PathBuf {
     state_dir.join("unix.socket")
@@ -369,7 +407,7 @@ fn described(error: TargetError) -> Failure {
             failure.hint(format!("the result is unknown: check it with `{}`", suggest!("status")))
         }
         TrialFailed => failure.hint(format!("to see the state now: {}", suggest!("status --watch"))),
-        Refused(_) | PartlyDone(_) | Unavailable(Outage::Failed | Outage::NotReady) => failure,
+        Refused(_) | PartlyDone(_) | Unavailable(Outage::Failed | Outage::NotReady | Outage::Postponed) => failure,
     }
 }
 
@@ -380,7 +418,7 @@ fn exit_of(kind: TargetErrorKind) -> Exit {
         Stale => Exit::Stale,
         PartlyDone(outage) | Unavailable(outage) => match outage {
             Outage::Failed | Outage::NoDaemon(_) => Exit::Failed,
-            Outage::NotReady => Exit::NotConverged,
+            Outage::NotReady | Outage::Postponed => Exit::NotConverged,
             Outage::TimedOut => Exit::Timeout,
         },
     }

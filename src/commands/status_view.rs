@@ -3,6 +3,7 @@
 pub mod copies;
 mod drift;
 mod render;
+pub mod standing;
 
 pub use drift::{add_uncompared, drift_lines, say_uncompared};
 pub use render::{COLUMNS_MAX, RenderStatus, share};

@@ -1,5 +1,7 @@
 //! The apply of one set by `seedbed watch`: it shows the plan, commits it, waits for the members, and reports.
 
+use std::collections::BTreeSet;
+
 use serde_json::{Value, json};
 
 use super::board::ChangeCause;
@@ -11,7 +13,7 @@ use seedbed_commands::session::{cause_of, failure, failure_in};
 use seedbed_commands::status_view::DisplayTime;
 use seedbed_gitops::round::{CommittedSet, LoopHost as _, SetApplyOutcome, SourceSet};
 use seedbed_kinds::records::trial::{Trial, TrialVerdict};
-use seedbed_model::{Desired, suggest};
+use seedbed_model::{Desired, Key, suggest};
 use seedbed_plan::Plan;
 use seedbed_target::{Capability, OpenTrials};
 use seedbed_target::{TargetError, TrialRollback, Verdict};
@@ -22,8 +24,9 @@ use seedbed_terminal::input::plural;
 impl WatchHost<'_> {
     pub(super) async fn apply_set(&mut self, desired: Desired, set: &SourceSet<SetTexts>) -> SetApplyOutcome {
         let session = self.session;
+        session.waits.reset(None);
         let invocation = Invocation {
-            reason: set.name(),
+            reason: set.reason(),
             not_in_force: set.details.not_in_force.clone(),
             rollback: self.args.rollback.time(),
             site_root: self.round.site_root.clone(),
@@ -59,6 +62,8 @@ impl WatchHost<'_> {
             self.report_dry_run(set, &plan);
             return SetApplyOutcome { changes, result: Ok(CommittedSet { revision: None, notes: plan.notes }) };
         }
+        self.health.follow(&invocation.desired);
+        self.with_hints(|hints| hints.bystanders = bystanders(&invocation.desired, &plan));
         let result = match apply::commit(plan, &invocation, self.args.timeout, session).await {
             Ok(done) => {
                 self.rolled_back = None;
@@ -99,7 +104,11 @@ impl WatchHost<'_> {
             };
             self.rolled_back = Some((trial, self.requested()));
         }
-        self.show_failure(error.verdict(), failure);
+        if error.is_postponed() {
+            self.log.show_wait(&error.message);
+        } else {
+            self.show_failure(error.verdict(), failure);
+        }
         invocation.located(error)
     }
 
@@ -192,12 +201,25 @@ impl WatchHost<'_> {
 
     fn show_failure(&mut self, verdict: Verdict, failure: &Failure) {
         self.round.exit = Some(failure.exit);
+        self.round.shown_plan.get_or_insert_default();
         if verdict == Verdict::Bad {
-            self.log.fail(failure);
-            self.log.line("the last applied set stays in force");
+            if self.round.refusal.replace(failure.message.clone()).as_ref() != Some(&failure.message) {
+                self.log.fail(failure);
+                self.log.line("the last applied set stays in force");
+            }
         } else {
-            self.round.shown_plan.get_or_insert_default();
             self.show_once(failure);
         }
     }
+}
+
+/// The declared objects that a plan neither changes nor reaches.
+fn bystanders(desired: &Desired, plan: &Plan) -> BTreeSet<String> {
+    let touched = plan
+        .changes
+        .iter()
+        .flat_map(|change| [&change.key].into_iter().chain(&change.used_by).chain(&change.restart_needed));
+    let touched: BTreeSet<Key> = touched.map(Key::unlocated).collect();
+    let declared = desired.objects.keys().map(Key::unlocated);
+    declared.filter(|key| !touched.contains(key)).map(|key| key.to_string()).collect()
 }

@@ -1,25 +1,68 @@
 //! How one loop is doing, for the metrics, the health check, the page and the webhook. It holds no value of any object.
 
 use std::collections::VecDeque;
+use std::sync::Arc;
 use std::time::Duration;
 
+use futures_util::future::join_all;
 use parking_lot::Mutex;
 use serde_json::json;
-use tokio::sync::Notify;
+use tokio::sync::{Notify, watch};
+use tokio::time::{Instant, timeout};
 
 use super::subject::WatchSubject;
 use super::webhook::WebhookSender;
 use seedbed_commands::session::Session;
 use seedbed_commands::status_view::DisplayTime;
+use seedbed_commands::status_view::standing::SiteStanding;
 use seedbed_gitops::round::SourceSet;
 use seedbed_kinds::source::{SourceState, SourceStatus};
 use seedbed_kinds::webhook::EventKind;
-use seedbed_model::{Key, Revision, Timestamp};
+use seedbed_model::{Key, Revision, Timestamp, plural};
 use seedbed_plan::{Action, Plan};
 
 /// How many applies and repairs are kept, and how many objects of each.
 const CHANGES_MAX: usize = 10;
 const OBJECTS_MAX: usize = 20;
+
+/// A reading that has waited this long for the next one says nothing of the present.
+const OVERDUE_AFTER: Duration = Duration::from_secs(3);
+
+/// The boards of all loops of the process.
+#[derive(Default)]
+pub struct BoardList {
+    boards: Mutex<Vec<Arc<SourceBoard>>>,
+    /// Gets the calls of the push hook, after which there may be a new site.
+    pub pushes: Notify,
+}
+
+impl BoardList {
+    pub fn add(&self, board: SourceBoard) -> Arc<SourceBoard> {
+        let board = Arc::new(board);
+        self.boards.lock().push(Arc::clone(&board));
+        board
+    }
+
+    pub fn all(&self) -> Vec<Arc<SourceBoard>> {
+        self.boards.lock().clone()
+    }
+
+    /// All, after a new reading of their servers or after `limit`.
+    pub async fn read_again(&self, limit: Duration) -> Vec<Arc<SourceBoard>> {
+        let boards = self.all();
+        join_all(boards.iter().map(|board| timeout(limit, board.read_again()))).await;
+        boards
+    }
+}
+
+/// How a site was doing at one time.
+#[derive(Clone, Default)]
+struct SiteReading {
+    /// `None` if its server has not answered.
+    standing: Option<SiteStanding>,
+    /// Since when the next reading is awaited.
+    wanted_since: Option<Instant>,
+}
 
 pub struct SourceBoard {
     /// The name of the source.
@@ -29,6 +72,7 @@ pub struct SourceBoard {
     pub pushes: Notify,
     webhook: Option<WebhookSender>,
     facts: Mutex<BoardFacts>,
+    reading: watch::Sender<SiteReading>,
 }
 
 #[derive(Clone, Default)]
@@ -37,6 +81,10 @@ pub struct BoardFacts {
     pub remote: String,
     pub product: String,
     pub status: SourceStatus,
+    /// What its server says; `None` if that does not answer.
+    pub standing: Option<SiteStanding>,
+    /// The commit that was fetched last.
+    pub newest_commit: String,
     /// Whether this process has the lease.
     pub is_active: bool,
     /// Whether another one has it.
@@ -90,11 +138,34 @@ impl SourceBoard {
             pushes: Notify::new(),
             webhook,
             facts: Mutex::new(facts),
+            reading: watch::Sender::default(),
         }
     }
 
     pub fn facts(&self) -> BoardFacts {
-        self.facts.lock().clone()
+        let SiteReading { standing, wanted_since } = self.reading.borrow().clone();
+        let is_current = wanted_since.is_none_or(|since| since.elapsed() < OVERDUE_AFTER);
+        BoardFacts { standing: standing.filter(|_| is_current), ..self.facts.lock().clone() }
+    }
+
+    async fn read_again(&self) {
+        self.reading.send_modify(|reading| reading.wanted_since = reading.wanted_since.or(Some(Instant::now())));
+        let _the_sender_is_here =
+            self.reading.subscribe().wait_for(|reading| reading.wanted_since.is_none()).await.is_ok();
+    }
+
+    /// Ready as soon as somebody waits for a reading.
+    pub async fn reading_wanted(&self) {
+        let _the_sender_is_here =
+            self.reading.subscribe().wait_for(|reading| reading.wanted_since.is_some()).await.is_ok();
+    }
+
+    pub fn set_reading(&self, standing: Option<SiteStanding>) {
+        self.reading.send_replace(SiteReading { standing, wanted_since: None });
+    }
+
+    pub fn set_newest_commit(&self, hash: &str) {
+        hash.clone_into(&mut self.facts.lock().newest_commit);
     }
 
     pub fn set_server(&self, session: &Session) {
@@ -180,7 +251,15 @@ impl SourceBoard {
             let data = json!({
                 "source": self.name, "state": state, "reason": reason, "message": message, "commit": commit, "digest": digest,
             });
-            webhook.send(EventKind::Source, data);
+            let word = if is_stalled { "has stalled" } else { "is ready again" };
+            webhook.send(EventKind::Source, data, format!("{} {word}: {message}", self.name));
+        }
+    }
+
+    /// Sends a line to the webhook, if that is of a chat.
+    pub fn tell_chat(&self, line: &str) {
+        if let Some(webhook) = self.webhook.as_ref().filter(|webhook| webhook.is_chat()) {
+            webhook.send(EventKind::Source, json!({}), format!("{}: {line}", self.name));
         }
     }
 
@@ -197,7 +276,12 @@ impl SourceBoard {
                 "source": self.name, "revision": revision, "reason": change.set, "commit": set.commit,
                 "count": change.count, "objects": objects,
             });
-            webhook.send(if cause == ChangeCause::Apply { EventKind::Apply } else { EventKind::Heal }, data);
+            let (kind, what) = match cause {
+                ChangeCause::Apply => (EventKind::Apply, "has applied"),
+                ChangeCause::Repair => (EventKind::Heal, "has repaired drift from"),
+            };
+            let count = plural(change.count, "object");
+            webhook.send(kind, data, format!("{} {what} {}\n{count}: {}", self.name, set.reason(), objects.join(", ")));
         }
         let mut facts = self.facts.lock();
         if cause == ChangeCause::Repair {

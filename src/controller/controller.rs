@@ -11,6 +11,7 @@ use super::WatchArgs;
 use super::board::SourceBoard;
 use super::drift_hints::DriftHints;
 use super::host::{WatchEnd, WatchHost};
+use super::log::WatchLog;
 use super::seat::{ClaimOutcome, ControllerSeat};
 use super::subject::WatchSubject;
 use seedbed_commands::session::{Session, failure};
@@ -64,6 +65,7 @@ pub async fn run(args: &WatchArgs, subject: &WatchSubject, board: &SourceBoard) 
         prepare(&mut rounds.host).await?;
         if args.once && !args.dry_run {
             check_not_suspended(&rounds.host).await?;
+            server::check_no_controller(&subject.name, session).await?;
         }
         if is_controller { control(&mut rounds, &mut seat).await } else { follow(&mut rounds).await }
     };
@@ -136,10 +138,19 @@ async fn control(rounds: &mut WatchLoop<'_>, seat: &mut ControllerSeat<'_>) -> R
         host.board.set_active(true);
         let hints = DriftHints::open(host.session, &host.subject.name, host.args.interval()).await;
         host.take_control(receiver, hints);
-        let reports = host.reports.subscribe();
+        let reports = host.reports.clone();
+        let health = host.health.clone();
+        let log = WatchLog::new(host.subject, host.args);
+        let board = host.board;
+        let tell = |news: &str| {
+            log.line(news);
+            board.tell_chat(news);
+        };
+        let target = host.session.target();
         let lost = tokio::select! {
             biased;
-            lost = seat.keep(&orders, reports) => lost,
+            lost = seat.keep(&orders, reports.subscribe()) => lost,
+            never = health.run(target, &reports, tell) => match never {},
             // The messages of a round are stored for all who read the status, each with their own `--remote`.
             ended = HintReader::default().within(Box::pin(follow(rounds))) => return ended,
         };

@@ -2,16 +2,18 @@
 
 use std::collections::BTreeMap;
 use std::path::Path;
+use std::sync::Arc;
 
-use futures_util::future::BoxFuture;
-use tokio::sync::watch;
+use tokio::sync::{Mutex, watch};
 use tokio::time::{Instant, sleep_until};
 
 use super::WatchArgs;
 use super::board::SourceBoard;
 use super::clock::ServerClock;
 use super::drift_hints::DriftHints;
+use super::health::HealthLink;
 use super::log::WatchLog;
+use super::lookout::{WatchLookout, signal_for};
 use super::origin::{self, RepositoryCopy};
 use super::subject::WatchSubject;
 use super::suspension::SuspendableTarget;
@@ -21,10 +23,9 @@ use seedbed_commands::apply::{self, How};
 use seedbed_commands::session::{Session, holder};
 use seedbed_commands::site::of_paths::EnclosingSites;
 use seedbed_commands::site::{self, server};
-use seedbed_gitops::forge::{CommitGate, ForgeRoute};
-use seedbed_gitops::git::GitError;
+use seedbed_gitops::forge::ForgeRoute;
 use seedbed_gitops::round::{
-    FetchedCommit, HostObjection, HostSignal, LoopEvent, LoopHost, ParsedSet, RepairOrder, RepairReport, RoundState,
+    HostObjection, HostSignal, LoopEvent, LoopHost, OriginOpener, ParsedSet, RepairOrder, RepairReport, RoundState,
     SetApplyOutcome, SourceSet, StoredRounds,
 };
 use seedbed_gitops::site::{LocalSitesParser, SetDefinition, SetFiles, SiteRoot, SitesParser};
@@ -36,7 +37,7 @@ use seedbed_kinds::source::{Reason, SourceState, SourceStatus};
 use seedbed_manifest::{Source, Variables};
 use seedbed_model::{Config, Desired, Finding, Key, Revision, Timestamp};
 use seedbed_target::controller::{ControllerOrders, ControllerReport, taken_over};
-use seedbed_target::{Capability, ServerChange, TriedSet};
+use seedbed_target::{Capability, ServerChange, TriedSet, health};
 use seedbed_target::{TargetError, Verdict};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
@@ -70,6 +71,8 @@ pub struct RunningRound {
     pub shown_plan: Option<String>,
     /// Where its site is declared.
     pub site_root: Option<SiteRoot>,
+    /// The message with which the target has refused the set.
+    pub refusal: Option<String>,
     /// Its exit code, for `--once`.
     pub exit: Option<Exit>,
 }
@@ -99,7 +102,11 @@ pub struct WatchHost<'a> {
     pub reports: watch::Sender<Option<ControllerReport>>,
     /// The last trial if it was rolled back, and the number of the newest request by then.
     pub rolled_back: Option<(Trial, u64)>,
-    pub hints: Option<DriftHints<'a>>,
+    /// The lookout uses them while an apply waits.
+    hints: Option<Arc<Mutex<DriftHints<'a>>>>,
+    pub health: HealthLink,
+    /// The number of the verdicts on health that the loop knows of.
+    verdicts: u64,
     /// The events since the last repair; `None` without a hint since then.
     hinted: Option<Vec<ServerChange>>,
     /// Those of the running repair.
@@ -138,6 +145,8 @@ impl<'a> WatchHost<'a> {
             reports: watch::Sender::new(None),
             rolled_back: None,
             hints: None,
+            health: HealthLink::default(),
+            verdicts: 0,
             hinted: None,
             changes: Vec::new(),
             last_retry: None,
@@ -178,11 +187,33 @@ impl<'a> WatchHost<'a> {
         let status = SourceStatus { findings: Vec::new(), ..stored.status };
         let status = taken_over(status, &holder(), self.now());
         self.orders = Some(orders);
-        self.hints = Some(hints);
+        self.hints = Some(Arc::new(Mutex::new(hints)));
         self.admitted = stored.admitted;
-        let report =
-            ControllerReport { status, trial: self.trial(), tried: stored.tried, admitted: self.admitted.clone() };
-        self.reports.send_replace(Some(report));
+        self.reports.send_replace(Some(self.report(status, stored.tried)));
+    }
+
+    fn report(&self, status: SourceStatus, tried: Option<TriedSet>) -> ControllerReport {
+        let lacking_health = self.health.lacking();
+        ControllerReport { status, trial: self.trial(), tried, admitted: self.admitted.clone(), lacking_health }
+    }
+
+    /// Whether this process has had the lease.
+    pub fn is_controller(&self) -> bool {
+        self.orders.is_some()
+    }
+
+    /// Changes the hints of a controller. Nothing else has them unless an apply waits.
+    pub fn with_hints(&self, change: impl FnOnce(&mut DriftHints<'a>)) {
+        if let Some(mut hints) = self.hints.as_ref().and_then(|hints| hints.try_lock().ok()) {
+            change(&mut hints);
+        }
+    }
+
+    /// Whether the source is neither suspended nor outside its windows.
+    fn may_change(&self) -> bool {
+        let now = self.now();
+        let is_suspended = self.first_orders.suspended_until.is_some_and(|until| now < until);
+        !is_suspended && self.subject.spec.closed_until(now).is_none()
     }
 
     /// The orders with which the loop begins.
@@ -253,14 +284,25 @@ impl<'a> WatchHost<'a> {
             return HostSignal::Request;
         };
         self.rolled_back.take_if(|(_, requested)| orders.retried > *requested);
-        let first = &self.first_orders;
-        let is_same = orders.generation == first.generation && orders.suspended_until == first.suspended_until;
-        if is_same { HostSignal::Request } else { HostSignal::End }
+        signal_for(&orders, &self.first_orders)
     }
 }
 
-impl LoopHost for WatchHost<'_> {
+impl<'a> LoopHost for WatchHost<'a> {
     type Details = SetTexts;
+    type Lookout = WatchLookout<'a>;
+
+    fn lookout(&self) -> Option<WatchLookout<'a>> {
+        Some(WatchLookout {
+            waits: &self.session.waits,
+            board: self.board,
+            orders: self.orders.clone()?,
+            first_orders: self.first_orders.clone(),
+            hints: self.hints.clone()?,
+            reports: self.reports.clone(),
+            begun: self.now(),
+        })
+    }
 
     fn now(&self) -> Timestamp {
         self.clock.now()
@@ -273,12 +315,18 @@ impl LoopHost for WatchHost<'_> {
     async fn signal(&mut self, retry: Option<Instant>) -> HostSignal {
         let retry = retry.filter(|due| Some(*due) != self.last_retry);
         let has_stored_settings = self.named.source.is_some();
+        self.health.allow_restarts(self.may_change());
         while self.ended.is_none() {
             tokio::select! {
                 biased;
                 Some(()) = async { self.orders.as_mut()?.changed().await.ok() } => return self.obey(),
                 () = self.board.pushes.notified() => return HostSignal::Push,
-                Some(changes) = async { Some(self.hints.as_mut()?.next(retry).await) } => {
+                Some(verdicts) = self.health.next_verdict(self.verdicts) => {
+                    self.verdicts = verdicts;
+                    self.hinted.get_or_insert_default();
+                    return HostSignal::Health;
+                }
+                Some(changes) = async { Some(self.hints.as_ref()?.lock().await.next(retry).await) } => {
                     self.last_retry = retry.filter(|due| *due <= Instant::now()).or(self.last_retry);
                     self.hinted = Some(changes);
                     return HostSignal::Drift;
@@ -304,11 +352,8 @@ impl LoopHost for WatchHost<'_> {
         SetDefinition::Given(loader)
     }
 
-    fn fetch(&self, gate: Option<CommitGate>) -> BoxFuture<'static, FetchedCommit> {
-        match &self.repository {
-            Some(repository) => repository.fetch(gate),
-            None => Box::pin(async { Err(GitError::without_access("the repository", "--git is missing".to_owned())) }),
-        }
+    fn origin(&self) -> Option<OriginOpener> {
+        self.repository.as_ref().map(RepositoryCopy::opener)
     }
 
     fn forge_route(&self) -> ForgeRoute {
@@ -316,7 +361,11 @@ impl LoopHost for WatchHost<'_> {
     }
 
     async fn objects(&self) -> Option<ObjectsReply> {
-        self.session.target().read(&[]).await.ok()
+        let mut reply = self.session.target().read(&[]).await.ok()?;
+        if !self.session.can(Capability::WorksInBackground) {
+            health::mark(&mut reply, &self.health.all_lacking().await?);
+        }
+        Some(reply)
     }
 
     fn set_admitted(&mut self, commit: &str) {
@@ -346,14 +395,16 @@ impl LoopHost for WatchHost<'_> {
             return Err(objection);
         }
         let digest = Some(files.loader.digest_of(&files.tree));
-        let shown_plan = self.retried.take().filter(|last| last.digest == digest).and_then(|last| last.shown_plan);
+        let last = self.retried.as_ref().filter(|last| last.digest == digest);
+        let shown_plan = last.and_then(|last| last.shown_plan.clone());
+        let refusal = last.and_then(|last| last.refusal.clone());
         if shown_plan.is_none() {
             self.log.forget();
         }
         let dir = files.loader.roots.top.clone().filter(|_| files.site.is_some());
         let site_root = dir.map(|dir| SiteRoot { dir, is_commit: files.loader.is_commit });
         let texts = files.tree.roots.iter().flat_map(|root| as_source::texts(root)).collect();
-        self.round = RunningRound { texts, digest, shown_plan, site_root, exit: None };
+        self.round = RunningRound { texts, digest, shown_plan, site_root, refusal, exit: None };
         Ok(())
     }
 
@@ -401,6 +452,9 @@ impl LoopHost for WatchHost<'_> {
         order: RepairOrder<'_>,
         rounds: &mut RoundState<SourceSet<SetTexts>>,
     ) -> Result<RepairReport, TargetError> {
+        if self.args.dry_run {
+            return Err(TargetError::invalid("a dry run changes nothing"));
+        }
         Ok(self.repair_set(order, rounds).await)
     }
 
@@ -450,12 +504,7 @@ impl LoopHost for WatchHost<'_> {
             self.log.state(&format!("suspended: {}", status.message));
         }
         self.board.set_status(status);
-        let report = Some(ControllerReport {
-            status: self.reported(status),
-            trial: self.trial(),
-            tried: tried.cloned(),
-            admitted: self.admitted.clone(),
-        });
+        let report = Some(self.report(self.reported(status), tried.cloned()));
         self.reports.send_if_modified(|last| std::mem::replace(last, report.clone()) != report);
     }
 }

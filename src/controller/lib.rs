@@ -8,9 +8,11 @@ mod clock;
 mod controller;
 mod copy_dir;
 mod drift_hints;
+mod health;
 mod host;
 mod listener;
 mod log;
+mod lookout;
 mod metrics;
 mod origin;
 mod page;
@@ -18,6 +20,7 @@ mod repair;
 mod reporting;
 mod seat;
 mod subject;
+mod survey;
 mod suspension;
 mod webhook;
 
@@ -27,10 +30,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use clap::Args;
-use futures_util::future::join_all;
-use tokio::time::sleep;
+use futures_util::StreamExt as _;
+use futures_util::stream::FuturesUnordered;
+use tokio::time::{sleep, timeout};
 
-use board::SourceBoard;
+use board::{BoardList, SourceBoard};
 use controller::stop_signal;
 use listener::ListenerSettings;
 use log::WatchLog;
@@ -47,7 +51,7 @@ use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::layers::LayerArgs;
 use seedbed_terminal::screen::Screen;
-use subject::WatchSubject;
+use subject::{FoundSubjects, WatchSubject};
 use webhook::{WatchWebhookArgs, WebhookSender};
 
 /// The shortest `--interval`.
@@ -64,9 +68,12 @@ pub struct WatchArgs {
     /// Follow this site of .seedbed.yaml; PATH is then the directory of that file, and may be left out
     #[arg(long, value_name = "NAME", conflicts_with_all = site::DECLARED_OPTIONS, conflicts_with_all = site::DECLARED_RULES)]
     site: Option<String>,
-    /// Follow every site that .seedbed.yaml has at the start, each on its own server
+    /// Follow every site of .seedbed.yaml, also those that are added later, each on its own server
     #[arg(long, conflicts_with = "site", conflicts_with_all = site::DECLARED_OPTIONS, conflicts_with_all = site::DECLARED_RULES)]
     all_sites: bool,
+    /// With --all-sites: each commit has to succeed on these sites, in this order, before any other site gets it
+    #[arg(long, value_name = "SITE,…", value_delimiter = ',', requires = "all_sites", requires = "status")]
+    promote: Vec<String>,
     #[command(flatten)]
     how: How,
     #[command(flatten)]
@@ -160,27 +167,49 @@ pub async fn run(args: &WatchArgs, session: &Session) -> Result<Exit, Failure> {
         return Err(Failure::usage("--hook-secret-file needs --listen, where the git server calls /hook"));
     }
     if args.all_sites && args.statuses.is_of_one_site() {
-        return Err(Failure::usage("--status-context and --status-requires are for one site")
+        return Err(Failure::usage("--status-context is for one site")
             .hint(format!("run a controller for that site alone: {}", suggest!("watch --site NAME"))));
     }
     let webhook = WebhookSender::start(&args.webhook, session.screen)?;
-    let subjects = tokio::select! {
+    let FoundSubjects { first, mut finder } = tokio::select! {
         subjects = subject::find(args, &spec, session) => subjects?,
         () = stop_signal(), if !args.once => return Ok(Exit::Done),
     };
-    let board_of = |subject: &WatchSubject| Arc::new(SourceBoard::new(subject, webhook.clone()));
-    let boards: Vec<Arc<SourceBoard>> = subjects.iter().map(board_of).collect();
+    let boards = Arc::new(BoardList::default());
+    let start = |subject: WatchSubject| {
+        let board = boards.add(SourceBoard::new(&subject, webhook.clone()));
+        subject.reader().within(Box::pin(async move {
+            tokio::select! {
+                ended = follow(args, &subject, &board) => ended,
+                never = survey::run(&subject, &board) => match never {},
+            }
+        }))
+    };
+    let mut loops: FuturesUnordered<_> = first.into_iter().map(start).collect();
     let _listener = match args.listen {
         Some(address) => {
-            let settings = ListenerSettings { boards: boards.clone(), has_page: args.page, hook_secret };
+            let settings = ListenerSettings { boards: Arc::clone(&boards), has_page: args.page, hook_secret };
             Some(listener::serve(address, settings).await?)
         }
         None => None,
     };
 
-    let loops = subjects.iter().zip(&boards);
-    let ends =
-        join_all(loops.map(|(subject, board)| subject.reader().within(Box::pin(follow(args, subject, board))))).await;
+    let mut ends = Vec::new();
+    while !loops.is_empty() {
+        let new_subjects = async {
+            let finder = finder.as_mut()?;
+            let _either_is_a_reason_to_look = timeout(args.interval(), boards.pushes.notified()).await;
+            Some(finder.new_subjects(args).await)
+        };
+        tokio::select! {
+            biased;
+            ended = loops.next() => ends.extend(ended),
+            Some(subjects) = new_subjects, if ends.is_empty() => for subject in subjects {
+                WatchLog::new(&subject, args).line("following this new site");
+                loops.push(start(subject));
+            },
+        }
+    }
     if let Some(webhook) = &webhook {
         webhook.drain().await;
     }

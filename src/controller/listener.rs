@@ -16,7 +16,7 @@ use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
-use super::board::SourceBoard;
+use super::board::{BoardList, SourceBoard};
 use super::{metrics, page};
 use seedbed_gitops::push_hook::is_proven;
 use seedbed_terminal::failure::Failure;
@@ -24,6 +24,9 @@ use seedbed_terminal::failure::Failure;
 /// How long one connection may last, and how many there may be. A request needs no credentials.
 const CONNECTION_TIME_MAX: Duration = Duration::from_secs(5);
 const CONNECTIONS_MAX: usize = 16;
+/// How long the page waits for the servers, and how long the health check and the metrics do, whose callers give up early.
+const PAGE_LIMIT: Duration = Duration::from_millis(3_200);
+const PROBE_LIMIT: Duration = Duration::from_millis(700);
 /// The largest message of a push hook.
 const HOOK_BYTES_MAX: usize = 5 << 20;
 
@@ -35,7 +38,7 @@ const CONTENT_POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; fra
 
 /// What the listener serves.
 pub struct ListenerSettings {
-    pub boards: Vec<Arc<SourceBoard>>,
+    pub boards: Arc<BoardList>,
     pub has_page: bool,
     /// The secret that push hooks prove.
     pub hook_secret: Option<String>,
@@ -57,19 +60,23 @@ impl ListenerSettings {
         if let Some(secret) = &self.hook_secret
             && let Some(boards) = self.hooked_by(&path).filter(|_| request.method() == Method::POST)
         {
-            return pushed(request, secret, &boards).await;
+            return self.pushed(request, secret, &boards).await;
         }
         match path.as_str() {
-            "/metrics" => response(StatusCode::OK, OPEN_METRICS, metrics::text(&self.boards)),
-            "/healthz" => self.health(),
-            "/" if self.has_page => response(StatusCode::OK, HTML, page::html(&self.boards)),
+            "/metrics" => {
+                response(StatusCode::OK, OPEN_METRICS, metrics::text(&self.boards.read_again(PROBE_LIMIT).await))
+            }
+            "/healthz" => health(&self.boards.read_again(PROBE_LIMIT).await),
+            "/" if self.has_page => {
+                response(StatusCode::OK, HTML, page::html(&self.boards.read_again(PAGE_LIMIT).await))
+            }
             _ => response(StatusCode::NOT_FOUND, TEXT, "there are /metrics and /healthz\n".to_owned()),
         }
     }
 
     /// The loops that a path is the push hook of: all for `/hook`, and one for the path that a cluster has.
-    fn hooked_by(&self, path: &str) -> Option<Vec<&SourceBoard>> {
-        let boards = self.boards.iter().map(|board| &**board);
+    fn hooked_by(&self, path: &str) -> Option<Vec<Arc<SourceBoard>>> {
+        let boards = self.boards.all().into_iter();
         if path == "/hook" {
             return Some(boards.collect());
         }
@@ -77,39 +84,45 @@ impl ListenerSettings {
         Some(boards.filter(|board| board.name == name).collect())
     }
 
-    fn health(&self) -> ListenerResponse {
-        let mut faults = String::new();
-        for board in &self.boards {
-            let facts = board.facts();
-            let fault = match (facts.is_failing, facts.is_set_refused) {
-                (true, _) => "the last round has failed",
-                (false, true) => "the newest manifests are missing or were refused",
-                (false, false) => continue,
-            };
-            let site = if board.is_site { format!("{}: ", board.name) } else { String::new() };
-            faults.push_str(&format!("{site}{fault}\n"));
+    async fn pushed(&self, request: Request<Incoming>, secret: &str, boards: &[Arc<SourceBoard>]) -> ListenerResponse {
+        let (head, body) = request.into_parts();
+        let Ok(body) = Limited::new(body, HOOK_BYTES_MAX).collect().await else {
+            let text = format!("the message is incomplete, or larger than {} MiB\n", HOOK_BYTES_MAX >> 20);
+            return response(StatusCode::PAYLOAD_TOO_LARGE, TEXT, text);
+        };
+        if !is_proven(secret, &head.headers, &body.to_bytes()) {
+            return response(
+                StatusCode::FORBIDDEN,
+                TEXT,
+                "the message does not prove the secret of the hook\n".to_owned(),
+            );
         }
-        if faults.is_empty() {
-            return response(StatusCode::OK, TEXT, "ok\n".to_owned());
+        if boards.is_empty() {
+            return response(StatusCode::NOT_FOUND, TEXT, "this process follows no source of that name\n".to_owned());
         }
-        response(StatusCode::SERVICE_UNAVAILABLE, TEXT, faults)
+        boards.iter().for_each(|board| board.pushes.notify_one());
+        self.boards.pushes.notify_one();
+        response(StatusCode::OK, TEXT, "ok\n".to_owned())
     }
 }
 
-async fn pushed(request: Request<Incoming>, secret: &str, boards: &[&SourceBoard]) -> ListenerResponse {
-    let (head, body) = request.into_parts();
-    let Ok(body) = Limited::new(body, HOOK_BYTES_MAX).collect().await else {
-        let text = format!("the message is incomplete, or larger than {} MiB\n", HOOK_BYTES_MAX >> 20);
-        return response(StatusCode::PAYLOAD_TOO_LARGE, TEXT, text);
-    };
-    if !is_proven(secret, &head.headers, &body.to_bytes()) {
-        return response(StatusCode::FORBIDDEN, TEXT, "the message does not prove the secret of the hook\n".to_owned());
+fn health(boards: &[Arc<SourceBoard>]) -> ListenerResponse {
+    let mut faults = String::new();
+    for board in boards {
+        let facts = board.facts();
+        let fault = match facts.standing.filter(|standing| standing.is_blocked && facts.is_active) {
+            _ if facts.is_failing => "the last round has failed".to_owned(),
+            _ if facts.is_set_refused => "the newest manifests are missing or were refused".to_owned(),
+            Some(standing) => format!("objects have not converged: {}", standing.health()),
+            None => continue,
+        };
+        let site = if board.is_site { format!("{}: ", board.name) } else { String::new() };
+        faults.push_str(&format!("{site}{fault}\n"));
     }
-    if boards.is_empty() {
-        return response(StatusCode::NOT_FOUND, TEXT, "this process follows no source of that name\n".to_owned());
+    if faults.is_empty() {
+        return response(StatusCode::OK, TEXT, "ok\n".to_owned());
     }
-    boards.iter().for_each(|board| board.pushes.notify_one());
-    response(StatusCode::OK, TEXT, "ok\n".to_owned())
+    response(StatusCode::SERVICE_UNAVAILABLE, TEXT, faults)
 }
 
 /// Answers requests until the result is dropped.

@@ -60,6 +60,11 @@ impl WatchLog {
         true
     }
 
+    /// Logs what an apply waits for, while the loop goes on.
+    pub fn show_wait(&mut self, message: &str) {
+        self.state(&format!("{message}; other work goes on meanwhile"));
+    }
+
     pub fn forget_state(&mut self) {
         self.state.clear();
     }

@@ -106,6 +106,9 @@ pub fn text(boards: &[Arc<SourceBoard>]) -> String {
     scrape.gauge("unrepaired_objects", "Objects that the last repair has left out", |facts| {
         facts.unrepaired.len().try_into().unwrap_or(i64::MAX)
     });
+    scrape.gauge("unconverged_objects", "Objects that are unhealthy, need a restart or wait; -1 if unknown", |facts| {
+        facts.standing.as_ref().map_or(-1, |standing| standing.open.len().try_into().unwrap_or(i64::MAX))
+    });
     scrape.sources();
     let mut text = String::new();
     encode(&mut text, &scrape.registry).map_or_else(|cause| cause.to_string(), |()| text)

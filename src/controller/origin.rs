@@ -1,20 +1,17 @@
 //! The options of `seedbed watch` as the settings of a source, and the repository that they name.
 
 use std::collections::BTreeMap;
-use std::path::{Component, Path};
+use std::path::{Component, Path, PathBuf};
 use std::sync::Arc;
-
-use futures_util::future::BoxFuture;
 
 use super::WatchArgs;
 use super::copy_dir::CopyDir;
 use seedbed_commands::apply;
 use seedbed_commands::command::source::statuses::with_options;
-use seedbed_gitops::forge::{self, CommitGate};
-use seedbed_gitops::git::{GitAccess, GitError, GitRemote};
-use seedbed_gitops::round::FetchedCommit;
+use seedbed_gitops::git::{GitAccess, GitError, GitOrigin, GitRemote};
+use seedbed_gitops::round::OriginOpener;
 use seedbed_kinds::Resource;
-use seedbed_kinds::source::forge::PREFIX as STATUS_PREFIX;
+use seedbed_kinds::source::forge;
 use seedbed_kinds::source::{ROLLBACK, SITES_FILE, SourceKind, SourceSpec, access};
 use seedbed_kinds::source::{SourceLayers, signers};
 use seedbed_model::{suggest, text_file};
@@ -60,15 +57,32 @@ pub fn spec_of(args: &WatchArgs) -> Result<SourceSpec, Failure> {
     Ok(spec)
 }
 
+/// The settings for one site: with the statuses that `--promote` makes it wait for, and with its place on the page.
+pub fn of_site(args: &WatchArgs, spec: &SourceSpec, site: &str) -> SourceSpec {
+    let mut spec = spec.clone();
+    let earlier = args.promote.iter().take_while(|stage| *stage != site);
+    let stages = earlier.map(|stage| format!("{}@{}", forge::context(stage, &spec), forge::OWN_ACCOUNT));
+    let required: Vec<String> =
+        spec.config.value(forge::REQUIRES).map(str::to_owned).into_iter().chain(stages).collect();
+    if !required.is_empty() {
+        spec.config.insert(forge::REQUIRES.to_owned(), required.join(","));
+    }
+    let page = args.listen.filter(|address| args.page && !address.ip().is_unspecified() && !address.ip().is_loopback());
+    if let Some(address) = page.filter(|_| forge::is_configured(&spec) && spec.config.value(forge::LINK).is_none()) {
+        spec.config.insert(forge::LINK.to_owned(), format!("http://{address}/#{site}"));
+    }
+    spec
+}
+
 /// The settings that the server may show: no credentials, and nothing that names them.
 pub fn shown(spec: &SourceSpec) -> SourceSpec {
     let mut shown = SourceSpec { heal: None, suspended_until: None, ..spec.clone() };
-    shown.config.retain(|key, _| !access::KEYS.contains(&key.as_str()) && !key.starts_with(STATUS_PREFIX));
+    shown.config.retain(|key, _| !access::KEYS.contains(&key.as_str()) && !key.starts_with(forge::PREFIX));
     shown
 }
 
 /// The rules of a source for its windows, credentials and statuses.
-fn check(name: &str, spec: &SourceSpec) -> Result<(), Failure> {
+pub fn check(name: &str, spec: &SourceSpec) -> Result<(), Failure> {
     let problems = Resource::check(&SourceKind, &SourceKind::key(name), spec, &BTreeMap::new());
     let is_of_option = |path: &[String]| path.first().is_some_and(|field| field == "windows" || field == "config");
     match problems.into_iter().find(|problem| is_of_option(&problem.path)) {
@@ -125,21 +139,22 @@ impl RepositoryCopy {
         Ok(Some(Self { spec: Arc::new(spec.clone()), home }))
     }
 
-    /// Fetches the newest commit, or the newest that passes a gate.
-    pub fn fetch(&self, gate: Option<CommitGate>) -> BoxFuture<'static, FetchedCommit> {
+    /// The way to it.
+    pub fn opener(&self) -> OriginOpener {
         let spec = Arc::clone(&self.spec);
         let home = self.home.path().join("git");
-        Box::pin(async move {
-            let access = GitAccess::of_source(&spec, apply::resolver().env).await;
-            let access =
-                access.map_err(|why| GitError::without_access(&spec.git, format!("cannot read --token: {why}")))?;
-            let remote = GitRemote {
-                url: spec.git.clone(),
-                reference: spec.reference.clone(),
-                signers: spec.verify.clone(),
-                user: None,
-            };
-            forge::fetch(&remote, access, &home, gate).await
-        })
+        Arc::new(move || Box::pin(open(Arc::clone(&spec), home.clone())))
     }
+}
+
+async fn open(spec: Arc<SourceSpec>, home: PathBuf) -> Result<GitOrigin, GitError> {
+    let access = GitAccess::of_source(&spec, apply::resolver().env).await;
+    let access = access.map_err(|why| GitError::without_access(&spec.git, format!("cannot read --token: {why}")))?;
+    let remote = GitRemote {
+        url: spec.git.clone(),
+        reference: spec.reference.clone(),
+        signers: spec.verify.clone(),
+        user: None,
+    };
+    Ok(GitOrigin { remote, access, home })
 }

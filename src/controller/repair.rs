@@ -1,5 +1,7 @@
 //! One repair of a controller, and its report.
 
+use std::collections::BTreeSet;
+
 use serde_json::json;
 use tokio::time::Instant;
 
@@ -14,7 +16,7 @@ use seedbed_manifest::Source;
 use seedbed_model::{Key, Revision, millis, suggest};
 use seedbed_plan::Plan;
 use seedbed_target::TargetError;
-use seedbed_target::{Capability, SecretsInPlan};
+use seedbed_target::{Capability, SecretsInPlan, WaitEnd};
 use seedbed_terminal::input::plural;
 
 /// How many objects the line on a repeated failure names.
@@ -28,7 +30,12 @@ impl WatchHost<'_> {
         rounds: &mut RoundState<SourceSet<SetTexts>>,
     ) -> RepairReport {
         let RepairOrder { desired, unresolved, rules, reason, .. } = order;
+        let begun = Instant::now();
         let how = self.how(rules);
+        if rounds.in_force().is_some() {
+            self.health.follow(&desired);
+        }
+        self.session.waits.reset(Some(WaitEnd::OtherWork));
         let request = RepairRequest {
             set: PlanRequest {
                 desired,
@@ -44,7 +51,16 @@ impl WatchHost<'_> {
             skips_retries: self.session.can(Capability::WorksInBackground),
         };
         let was_unfinished = rounds.is_unfinished();
+        let newest = rounds.is_newest().then(|| request.set.clone()).filter(|_| unresolved.is_empty());
         let mut report = repair(rounds, &self.target(), request).await;
+        let is_idle = report.plan.is_none() && report.outcome.is_ok() && report.withheld.is_empty();
+        if let Some(set) = newest.filter(|_| is_idle) {
+            // As after an apply without changes: the records forget a leftover that somebody has deleted.
+            report.outcome = self.session.target().tidy(&set).await.map(|()| None);
+        }
+        if report.plan.is_some() {
+            self.name_authors().await;
+        }
         if let Some(set) = rounds.in_force() {
             self.report_repair(&report, set, rounds.due());
             if was_unfinished && !rounds.is_unfinished() {
@@ -52,7 +68,18 @@ impl WatchHost<'_> {
             }
             report.notes.extend_from_slice(&set.details.not_in_force);
         }
+        self.with_hints(|hints| hints.rest(begun.elapsed()));
         report
+    }
+
+    /// Gives the clients in the events the names that the trust store has for them.
+    async fn name_authors(&mut self) {
+        let callers: BTreeSet<String> = self.changes.iter().filter_map(|change| change.by.clone()).collect();
+        for caller in callers {
+            let Some(name) = self.session.trusted_name(&caller).await else { continue };
+            let authors = self.changes.iter_mut().filter_map(|change| change.by.as_mut());
+            authors.filter(|author| **author == caller).for_each(|author| author.clone_from(&name));
+        }
     }
 
     /// `due` is when a failure is tried again.
@@ -60,6 +87,10 @@ impl WatchHost<'_> {
         let RepairReport { plan, is_repeated, outcome, withheld, errors, .. } = report;
         // Somebody has changed the object again, and the next repair sees that.
         if outcome.as_ref().is_err_and(TargetError::is_stale) {
+            return;
+        }
+        if let Some(wait) = outcome.as_ref().err().filter(|error| error.is_postponed()) {
+            self.log.show_wait(&wait.message);
             return;
         }
         let sources = &set.details.sources;

@@ -6,7 +6,7 @@ use seedbed_commands::apply::as_source;
 use seedbed_gitops::RawSource;
 use seedbed_gitops::round::LoopEvent;
 use seedbed_kinds::source::{Reason, ReasonDetail, SourceState, SourceStatus};
-use seedbed_model::Finding;
+use seedbed_model::{Desired, Finding};
 use seedbed_target::Verdict;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
@@ -14,9 +14,17 @@ use seedbed_terminal::failure::Failure;
 impl WatchHost<'_> {
     pub fn show_event(&mut self, event: LoopEvent<'_>) {
         match event {
-            LoopEvent::RoundBegun => {
+            LoopEvent::RoundBegun { is_retry } => {
                 self.log.forget_state();
-                self.hints.iter_mut().for_each(DriftHints::catch_up);
+                self.retried.take_if(|last| last.refusal.is_some() && !is_retry);
+                self.session.waits.reset(None);
+                self.with_hints(DriftHints::catch_up);
+            }
+            LoopEvent::CommitRead(summary) => self.board.set_newest_commit(&summary.hash),
+            LoopEvent::SetRecovered(name) => {
+                self.has_set = true;
+                self.log.line(&format!("repairing drift from {name}, which is in force"));
+                self.with_hints(DriftHints::hurry);
             }
             LoopEvent::NoSet { status, file } => self.show_missing(status, file),
             LoopEvent::Restored(digest) => {
@@ -34,7 +42,10 @@ impl WatchHost<'_> {
                 self.end_round(verdict, status);
             }
             LoopEvent::AtForge(remark) => self.log.line(remark),
-            LoopEvent::LacksSet => self.has_set = false,
+            LoopEvent::LacksSet => {
+                self.has_set = false;
+                self.health.follow(&Desired::default());
+            }
             LoopEvent::Loaded(_)
             | LoopEvent::Healed { .. }
             | LoopEvent::DriftRemains
@@ -63,7 +74,7 @@ impl WatchHost<'_> {
         }
         if self.log.state(&format!("nothing to load: {why}; the last applied set stays in force")) {
             self.log.findings(&status.findings, &as_source::texts(file.map(std::slice::from_ref).unwrap_or_default()));
-            self.warn_without_set();
+            self.warn_without_set(status);
         }
         self.board.set_taken(false);
         self.finish_once(if file.is_some() { Exit::Failed } else { Exit::NoInput });
@@ -100,24 +111,28 @@ impl WatchHost<'_> {
         let is_waiting = status.reason == Reason::Unsettled && status.state == SourceState::Reconciling;
         match verdict {
             _ if is_waiting => {}
-            _ if status.reason == Reason::OutsideWindow => self.board.set_restored(),
+            _ if status.reason == Reason::OutsideWindow || status.has_detail(ReasonDetail::AwaitsHealth) => {
+                self.board.set_restored()
+            }
             Verdict::Later => self.board.set_failed(),
             Verdict::Good => self.board.set_taken(true),
             Verdict::Bad => {
                 self.board.set_taken(false);
-                self.warn_without_set();
+                if self.retried.as_ref().is_none_or(|last| last.refusal.is_none()) {
+                    self.warn_without_set(status);
+                }
             }
         }
         if !is_waiting {
             self.finish_once(round.exit.unwrap_or(Exit::Failed));
         }
-        if verdict == Verdict::Later {
-            self.retried = Some(RunningRound { texts: Vec::new(), ..round });
-        }
+        let may_be_retried = verdict == Verdict::Later || verdict == Verdict::Bad && round.refusal.is_some();
+        self.retried = may_be_retried.then(|| RunningRound { texts: Vec::new(), ..round });
     }
 
-    fn warn_without_set(&self) {
-        if self.hints.is_some() && !self.has_set {
+    /// A commit that is in force is read again, for the repairs.
+    fn warn_without_set(&self, status: &SourceStatus) {
+        if self.is_controller() && !self.has_set && status.commit.is_empty() {
             self.log.line("drift is not repaired: this controller has applied no set yet; correct the manifests");
         }
     }

@@ -1,17 +1,18 @@
-//! What the loops of one `seedbed watch` follow, and on which servers. Both are fixed at the start: a commit cannot change them.
+//! What the loops of one `seedbed watch` follow, and on which servers. A commit can add a site, but cannot move one.
 
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use tokio::time::sleep;
 
 use super::WatchArgs;
-use super::origin::RepositoryCopy;
+use super::origin::{self, RepositoryCopy};
 use seedbed_commands::session::Session;
 use seedbed_commands::site::server_record::{ServerRecord, server_of};
 use seedbed_commands::site::{self, server};
-use seedbed_gitops::GitLock;
 use seedbed_gitops::round::retry_delay;
 use seedbed_gitops::site::{DefinitionFailure, LocalSitesParser, SiteRoot, SitesFile};
+use seedbed_gitops::{GitLock, forge};
 use seedbed_kinds::source::SourceSpec;
 use seedbed_manifest::sites::{SITES_FILE, Site};
 use seedbed_model::{HintReader, ServerOptions};
@@ -22,6 +23,7 @@ use seedbed_terminal::failure::Failure;
 const USUAL_SOURCE: &str = "watch";
 
 /// What one loop follows.
+#[derive(Clone)]
 pub struct WatchSubject {
     /// The name of its source.
     pub name: String,
@@ -48,12 +50,18 @@ impl WatchSubject {
         let record = self.record(site)?;
         let is_recorded = record.as_ref().map(ServerRecord::check).transpose()?;
         let session = server::session_for(site, &self.session)?;
-        let session = if is_named { session } else { session.detected().await? };
+        let session = if is_named { session } else { session.separate().await? };
         server::check_product(site, &session)?;
         if is_recorded == Some(false) {
             record.iter().try_for_each(ServerRecord::store)?;
         }
         Ok(session)
+    }
+
+    /// The subject of one site, from that of the command line.
+    fn of_site(&self, site: Site, args: &WatchArgs) -> Self {
+        let spec = origin::of_site(args, &self.spec, &site.name);
+        Self { name: site.name.clone(), site: Some(site), spec, ..self.clone() }
     }
 
     /// Where the server of a site is noted, if a commit names it.
@@ -84,8 +92,32 @@ impl WatchSubject {
     }
 }
 
+/// Finds the sites that are declared while `--all-sites` runs.
+pub struct SiteFinder {
+    /// What all its subjects share.
+    common: WatchSubject,
+    repository: Option<RepositoryCopy>,
+    known: BTreeSet<String>,
+}
+
+impl SiteFinder {
+    /// The subjects of the sites that are new. The loops of the others report a file that cannot be read.
+    pub async fn new_subjects(&mut self, args: &WatchArgs) -> Vec<WatchSubject> {
+        let sites = read_sites(args, &self.common, self.repository.as_ref()).await.unwrap_or_default();
+        let new = sites.into_iter().filter(|site| self.known.insert(site.name.clone()));
+        new.map(|site| self.common.of_site(site, args)).collect()
+    }
+}
+
+/// What a command line follows.
+pub struct FoundSubjects {
+    pub first: Vec<WatchSubject>,
+    /// `None` if no others can join them.
+    pub finder: Option<SiteFinder>,
+}
+
 /// The subjects of a command line.
-pub async fn find(args: &WatchArgs, spec: &SourceSpec, session: &Session) -> Result<Vec<WatchSubject>, Failure> {
+pub async fn find(args: &WatchArgs, spec: &SourceSpec, session: &Session) -> Result<FoundSubjects, Failure> {
     let mut subject = WatchSubject {
         name: args.how.source.clone().unwrap_or_else(|| USUAL_SOURCE.to_owned()),
         site: None,
@@ -94,7 +126,8 @@ pub async fn find(args: &WatchArgs, spec: &SourceSpec, session: &Session) -> Res
         session: session.clone(),
     };
     if !args.has_sites() {
-        return Ok(vec![subject]);
+        subject.spec = origin::of_site(args, spec, &subject.name);
+        return Ok(FoundSubjects { first: vec![subject], finder: None });
     }
     if args.all_sites && session.remote.remote_url.is_some() {
         return Err(Failure::usage("--all-sites takes no --remote: each site names its server")
@@ -109,32 +142,37 @@ pub async fn find(args: &WatchArgs, spec: &SourceSpec, session: &Session) -> Res
     // Several sites cannot share the lines of a terminal.
     subject.session.screen.is_live &= !args.all_sites;
 
-    let sites = first_sites(args, &subject).await?;
-    let of_site = |site: Site| WatchSubject {
-        name: site.name.clone(),
-        site: Some(site),
-        dir: subject.dir.clone(),
-        spec: subject.spec.clone(),
-        session: subject.session.clone(),
-    };
-    let subjects: Vec<WatchSubject> = sites.into_iter().map(of_site).collect();
+    let repository = RepositoryCopy::of(&subject.spec)?;
+    let sites = first_sites(args, &subject, repository.as_ref()).await?;
+    let known: BTreeSet<String> = sites.iter().map(|site| site.name.clone()).collect();
+    if let Some(unknown) = args.promote.iter().find(|stage| !known.contains(*stage)) {
+        let names = known.into_iter().collect::<Vec<_>>().join(", ");
+        return Err(Failure::usage(format!("--promote names {unknown}, and {SITES_FILE} has no such site"))
+            .hint(format!("its sites are: {names}")));
+    }
+    let subjects: Vec<WatchSubject> = sites.into_iter().map(|site| subject.of_site(site, args)).collect();
+    subjects.iter().try_for_each(|subject| origin::check(&subject.name, &subject.spec))?;
     if let Some(remote) = subjects.first().and_then(WatchSubject::remote).filter(|_| !args.all_sites) {
         ServerOptions::named(remote).declare();
     }
-    Ok(subjects)
+    let finder = (args.all_sites && !args.once).then(|| SiteFinder { common: subject, repository, known });
+    Ok(FoundSubjects { first: subjects, finder })
 }
 
 /// The sites of the command line. Unless it has `--once`, it waits until they can be read: only they name the servers.
-async fn first_sites(args: &WatchArgs, subject: &WatchSubject) -> Result<Vec<Site>, Failure> {
+async fn first_sites(
+    args: &WatchArgs,
+    subject: &WatchSubject,
+    repository: Option<&RepositoryCopy>,
+) -> Result<Vec<Site>, Failure> {
     let screen = subject.session.screen;
     // With its server, a controller can report there that its site is missing.
     if let Some(name) = args.site.clone().filter(|_| subject.session.remote.remote_url.is_some()) {
         return Ok(vec![Site { name, ..Site::default() }]);
     }
-    let repository = RepositoryCopy::of(&subject.spec)?;
     let mut shown = String::new();
     for failures in 1.. {
-        let failure = match read_sites(args, subject, repository.as_ref()).await {
+        let failure = match read_sites(args, subject, repository).await {
             Ok(sites) => return Ok(sites),
             Err(failure) => failure,
         };
@@ -159,8 +197,8 @@ async fn read_sites(
 ) -> Result<Vec<Site>, Failure> {
     let root = match repository {
         Some(repository) => {
-            let chosen =
-                repository.fetch(None).await.map_err(|error| Failure::new(Exit::NoInput, error.to_string()))?;
+            let fetched = async { forge::fetch(&repository.opener()().await?, None).await };
+            let chosen = fetched.await.map_err(|error| Failure::new(Exit::NoInput, error.to_string()))?;
             let checkout =
                 chosen.checkout.ok_or_else(|| Failure::new(Exit::NoInput, "the repository has no commit"))?;
             SiteRoot { dir: checkout.dir, is_commit: true }

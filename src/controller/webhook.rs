@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
-use clap::Args;
+use clap::{Args, ValueEnum};
 use serde_json::{Value, json};
 use tokio::sync::{mpsc, watch};
 use tokio::time::{sleep, timeout};
@@ -19,7 +19,7 @@ use seedbed_gitops::round::retry_delay;
 use seedbed_host::task;
 use seedbed_kinds::Resource;
 use seedbed_kinds::webhook::{EventKind, SECRET, Webhook, WebhookSpec};
-use seedbed_model::Timestamp;
+use seedbed_model::{Code, Timestamp};
 use seedbed_terminal::failure::Failure;
 use seedbed_terminal::screen::Screen;
 
@@ -32,37 +32,47 @@ const RETRY_MAX: Duration = Duration::from_secs(120);
 /// How long a process that ends waits for its last messages.
 const DRAIN_LIMIT: Duration = Duration::from_secs(5);
 
+const URL_OPTION: &str = "webhook";
+
 /// The options.
 #[derive(Args, Debug)]
 #[command(next_help_heading = "Webhook")]
 pub struct WatchWebhookArgs {
     /// Post a message to this URL after each apply and repair, and when the source stalls or is ready again
-    #[arg(
-        long = "webhook",
-        id = "webhook",
-        value_name = "URL",
-        requires = "webhook_secret_file",
-        conflicts_with = "dry_run"
-    )]
+    #[arg(long = URL_OPTION, id = URL_OPTION, value_name = "URL", conflicts_with = "dry_run")]
     url: Option<String>,
-    /// The file with the secret that signs these messages
-    #[arg(long, value_name = "FILE", requires = "webhook")]
+    /// The form of these messages
+    #[arg(long, value_name = "FORMAT", default_value = "json", requires = URL_OPTION)]
+    webhook_format: WebhookFormat,
+    /// The file with the secret that signs these messages; a chat needs none
+    #[arg(long, value_name = "FILE", requires = URL_OPTION)]
     webhook_secret_file: Option<PathBuf>,
     /// Trust these certificate authorities for the webhook, instead of the system's
-    #[arg(long, value_name = "FILE", requires = "webhook")]
+    #[arg(long, value_name = "FILE", requires = URL_OPTION)]
     webhook_ca: Option<PathBuf>,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+enum WebhookFormat {
+    /// Signed events for programs
+    Json,
+    /// Plain text in the field `text`, as the incoming webhooks of Slack and Mattermost take it
+    Chat,
 }
 
 struct QueuedEvent {
     kind: EventKind,
     at: Timestamp,
     data: Value,
+    /// The same for people.
+    text: String,
 }
 
 /// The queue of the messages. Clones share it.
 #[derive(Clone)]
 pub struct WebhookSender {
     queue: mpsc::Sender<QueuedEvent>,
+    format: WebhookFormat,
     counts: Arc<QueueCounts>,
 }
 
@@ -75,7 +85,9 @@ struct QueueCounts {
 
 struct WebhookReceiver {
     server: ExternalServer,
-    key: Vec<u8>,
+    format: WebhookFormat,
+    /// `None` if the messages are not signed.
+    key: Option<Vec<u8>>,
     /// The URL without its path, which may contain a token.
     shown: String,
     screen: Screen,
@@ -88,31 +100,41 @@ fn now() -> Timestamp {
 impl WebhookSender {
     /// Starts the delivery; `None` without `--webhook`.
     pub fn start(args: &WatchWebhookArgs, screen: Screen) -> Result<Option<Self>, Failure> {
-        let Some((url, secret_file)) = args.url.as_ref().zip(args.webhook_secret_file.as_ref()) else {
-            return Ok(None);
-        };
+        let Some(url) = &args.url else { return Ok(None) };
+        let format = args.webhook_format;
+        let secret = args.webhook_secret_file.as_deref().map(read_text).transpose()?;
+        if secret.is_none() && format == WebhookFormat::Json {
+            return Err(
+                Failure::usage("--webhook needs --webhook-secret-file").hint("for a chat, add: --webhook-format chat")
+            );
+        }
         let spec = WebhookSpec {
             url: url.clone(),
-            config: [(SECRET, read_text(secret_file)?.as_str())].into(),
+            config: [(SECRET, secret.as_deref().unwrap_or_default())].into(),
             ca: args.webhook_ca.as_deref().map(read_text).transpose()?.unwrap_or_default(),
             ..WebhookSpec::default()
         };
-        if let Some(problem) = Resource::check(&Webhook, &Webhook::key("watch"), &spec, &BTreeMap::new()).first() {
+        let problems = Resource::check(&Webhook, &Webhook::key("watch"), &spec, &BTreeMap::new());
+        if let Some(problem) = problems.iter().find(|problem| secret.is_some() || problem.code != Code::MissingField) {
             return Err(Failure::usage(format!("--webhook cannot be used: {}", problem.message)));
         }
         let server =
             ExternalServer::new(&spec.url, &spec.ca).map_err(|error| Failure::usage(format!("--webhook: {error}")))?;
-        let receiver = WebhookReceiver { server, key: spec.key().unwrap_or_default(), shown: spec.shown(), screen };
+        let receiver = WebhookReceiver { server, format, key: spec.key(), shown: spec.shown(), screen };
         let (queue, events) = mpsc::channel(WAITING_MAX);
         let counts = Arc::new(QueueCounts::default());
         task::spawn(receiver.deliver(events, Arc::clone(&counts)));
-        Ok(Some(Self { queue, counts }))
+        Ok(Some(Self { queue, format, counts }))
+    }
+
+    pub fn is_chat(&self) -> bool {
+        self.format == WebhookFormat::Chat
     }
 
     /// Queues a message. It never waits.
-    pub fn send(&self, kind: EventKind, data: Value) {
+    pub fn send(&self, kind: EventKind, data: Value, text: String) {
         self.counts.open.send_modify(|open| *open += 1);
-        if self.queue.try_send(QueuedEvent { kind, at: now(), data }).is_err() {
+        if self.queue.try_send(QueuedEvent { kind, at: now(), data, text }).is_err() {
             self.counts.open.send_modify(|open| *open -= 1);
             self.counts.dropped.fetch_add(1, Ordering::Relaxed);
         }
@@ -129,7 +151,7 @@ impl WebhookReceiver {
     async fn deliver(self, mut events: mpsc::Receiver<QueuedEvent>, counts: Arc<QueueCounts>) {
         let process = format!("watch-{}-{}", now().0, std::process::id());
         let mut number = 0_u64;
-        while let Some(QueuedEvent { kind, at, data }) = events.recv().await {
+        while let Some(QueuedEvent { kind, at, data, text }) = events.recv().await {
             number += 1;
             let id = format!("{process}-{number}");
             let mut message =
@@ -137,6 +159,9 @@ impl WebhookReceiver {
             let dropped = counts.dropped.load(Ordering::Relaxed);
             if dropped > 0 {
                 message["dropped"] = json!(dropped);
+            }
+            if self.format == WebhookFormat::Chat {
+                message = json!({ "text": as_code_block(&text) });
             }
             self.post(&id, &message.to_string()).await;
             counts.open.send_modify(|open| *open -= 1);
@@ -146,7 +171,10 @@ impl WebhookReceiver {
     /// Repeats a message until it is accepted.
     async fn post(&self, id: &str, text: &str) {
         for failures in 1.. {
-            let headers = webhook_headers(id, now().0 / 1000, &self.key, text);
+            let headers = match &self.key {
+                Some(key) => webhook_headers(id, now().0 / 1000, key, text).to_vec(),
+                None => vec![("content-type", "application/json".to_owned())],
+            };
             let Err(error) = self.server.post(&headers, text, ANSWER_LIMIT).await else { return };
             if failures == 1 {
                 let clock = DisplayTime::here().clock();
@@ -157,5 +185,21 @@ impl WebhookReceiver {
             }
             sleep(retry_delay(failures, RETRY_MAX)).await;
         }
+    }
+}
+
+/// The subject of a commit must not become a mention, a link or other markup of the chat.
+fn as_code_block(text: &str) -> String {
+    let plain = text.replace('`', "'").replace('<', "‹").replace('>', "›");
+    format!("```\n{plain}\n```")
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_subject_stays_text_in_a_chat() {
+        assert_eq!(as_code_block("``` <!channel> <https://a|b>"), "```\n''' ‹!channel› ‹https://a|b›\n```");
     }
 }

@@ -127,6 +127,7 @@ fn orders(server: &ServerCore, name: &str) -> Result<ControllerOrders, ApiError>
         trial: trial::last(&server.replica, name)?.map(|(_, trial)| trial).filter(is_rolled_back),
         admitted: admitted_commit(record.as_ref()).to_owned(),
         tried: record.and_then(|record| TriedSet::stored(&record.spec)),
+        ..ControllerReport::default()
     };
     // `source retry` removes the trial, and then requests a round.
     let retried = if stored.trial.is_none() { stored.status.requested } else { 0 };

@@ -126,7 +126,10 @@ impl PruningSource<'_> {
         let top = if self.is_beside(other) {
             self.top.to_owned()
         } else if !other.git.is_empty() {
-            let fetched = manifests::fetch(self.server, self.loader, other, &self.home.join("other"), None).await;
+            let fetched = match manifests::origin(self.server, self.loader, other, &self.home.join("other")).await {
+                Ok(origin) => seedbed_gitops::forge::fetch(&origin, None).await,
+                Err(error) => Err(error),
+            };
             let Some(checkout) = fetched.ok().and_then(|chosen| chosen.checkout) else {
                 return Ok(ClaimsAnswer::Unread);
             };

@@ -8,8 +8,6 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use futures_util::future::BoxFuture;
-use parking_lot::Mutex;
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
@@ -17,17 +15,17 @@ use super::access::{environment, forge_route};
 use super::edits::{self, AppliedFiles};
 use super::healing::Healing;
 use super::loader::Loader;
-use super::manifests::fetch;
+use super::manifests;
 use crate::requests::{RoundFacts, admitted_commit, set_status_and_commit, source_status};
 use seedbed_api::ObjectsReply;
-use seedbed_gitops::forge::{CommitGate, ForgeRoute};
+use seedbed_gitops::forge::ForgeRoute;
 use seedbed_gitops::round::{
-    FetchedCommit, HostAbilities, HostObjection, HostSignal, KnownFiles, LoopEvent, LoopHost, LoopSettings, ParsedSet,
+    HostAbilities, HostObjection, HostSignal, KnownFiles, LoopEvent, LoopHost, LoopSettings, OriginOpener, ParsedSet,
     RepairOrder, RepairReport, RoundState, SetApplyOutcome, SourceSet, StoredRounds, SyncLoop,
 };
 use seedbed_gitops::site::{SetDefinition, SetFiles, SitesParser};
 use seedbed_gitops::{
-    Exec, FileStamps, ParserFailure, Recipe, Resolver, SecretFiles, SecretNames, SetRules, SopsKeys, Tree, git,
+    Exec, FileStamps, ParserFailure, Recipe, Resolver, SecretFiles, SecretNames, SetRules, SopsKeys, Tree,
 };
 use seedbed_kinds::records::history::ApplyRecord;
 use seedbed_kinds::records::trial::{Trial, TrialVerdict};
@@ -64,7 +62,7 @@ pub struct Reader {
     /// The revision at which the running round or repair has begun.
     begun: Revision,
     /// The commit that was fetched last.
-    last_commit: Arc<Mutex<Option<CommitSummary>>>,
+    last_commit: Option<CommitSummary>,
     /// See [`RoundFacts::manual_before`].
     manual_before: Option<ManualApply>,
     /// See [`RoundFacts::admitted`].
@@ -107,7 +105,7 @@ impl Reader {
             requests,
             healing: Healing::default(),
             begun: Revision::default(),
-            last_commit: Arc::default(),
+            last_commit: None,
             manual_before: None,
             admitted: None,
             logged_status: String::new(),
@@ -178,6 +176,12 @@ impl Reader {
 
 impl LoopHost for Reader {
     type Details = SetOutline;
+    type Lookout = !;
+
+    /// The leader and the members do the waiting.
+    fn lookout(&self) -> Option<!> {
+        None
+    }
 
     fn now(&self) -> Timestamp {
         self.server.replica.now()
@@ -185,7 +189,12 @@ impl LoopHost for Reader {
 
     fn observe(&mut self, event: LoopEvent<'_>) {
         match event {
-            LoopEvent::RoundBegun => {
+            LoopEvent::CommitRead(summary) => self.last_commit = Some(summary.clone()),
+            LoopEvent::SetRecovered(set) => {
+                tracing::info!(source = %self.name, set, "repairing from the set in force");
+                self.healing.check_again();
+            }
+            LoopEvent::RoundBegun { .. } => {
                 self.manual_before = self.manual_apply();
                 self.begun = *self.server.replica.store().applied().borrow();
                 self.logged_status.clear();
@@ -223,21 +232,19 @@ impl LoopHost for Reader {
         SetDefinition::of_source(&self.name, &self.spec, checkout.unwrap_or(Path::new(&self.spec.path)))
     }
 
-    fn fetch(&self, gate: Option<CommitGate>) -> BoxFuture<'static, FetchedCommit> {
-        let server = Arc::clone(&self.server);
-        let loader = Arc::clone(&self.loader);
-        let last_commit = Arc::clone(&self.last_commit);
-        let spec = self.spec.clone();
-        let home = self.home.clone();
-        Box::pin(async move {
-            let chosen = fetch(&server, &loader, &spec, &home, gate).await?;
-            let is_new = |commit: &&String| last_commit.lock().as_ref().is_none_or(|last| last.hash != **commit);
-            if let Some(commit) = chosen.checkout.as_ref().map(|checkout| &checkout.commit).filter(is_new) {
-                let summary = git::summary(commit, &home, loader.git_user(&spec.git)).await;
-                *last_commit.lock() = summary;
-            }
-            Ok(chosen)
-        })
+    fn origin(&self) -> Option<OriginOpener> {
+        if self.spec.git.is_empty() {
+            return None;
+        }
+        let parts =
+            Arc::new((Arc::clone(&self.server), Arc::clone(&self.loader), self.spec.clone(), self.home.clone()));
+        Some(Arc::new(move || {
+            let parts = Arc::clone(&parts);
+            Box::pin(async move {
+                let (server, loader, spec, home) = &*parts;
+                manifests::origin(server, loader, spec, home).await
+            })
+        }))
     }
 
     fn forge_route(&self) -> ForgeRoute {
@@ -385,7 +392,7 @@ impl LoopHost for Reader {
         let edit =
             |now: SourceStatus| SourceStatus { requested: now.requested, reader: reader.clone(), ..status.clone() };
         let manual_before = self.manual_before.take();
-        let last_commit = self.last_commit.lock().clone();
+        let last_commit = self.last_commit.clone();
         let round = RoundFacts {
             read: last_commit.as_ref(),
             tried,

@@ -125,6 +125,11 @@ impl Follower {
         Self { scope, ..self }
     }
 
+    /// Another follower of the same files, to which the set with this digest is known.
+    pub(crate) fn twin(&self, known: Option<Digest>) -> Self {
+        Self::new(self.roots.clone(), self.timing, known).with_scope(self.scope)
+    }
+
     fn begun(mut self) -> Self {
         self.step(TrackerEvent::Clock);
         self

@@ -15,4 +15,4 @@ mod wire;
 pub use api::{Forge, ForgeRoute};
 pub use gate::{ChosenCommit, CommitGate, GateNote, fetch};
 pub(crate) use reporter::CommitReporter;
-pub(crate) use wire::{CommitReport, CommitState};
+pub(crate) use wire::{CommitReport, CommitState, ROLLED_BACK};

@@ -5,6 +5,8 @@
 //! | `feed` | which set is the newest: in a directory, or in a repository |
 //! | `driver` | when a round or a repair runs: [`SyncLoop`] |
 //! | `take` | one round: load, resolve the secrets, apply or repair |
+//! | `lookout` | what ends the waits of a round |
+//! | `earlier`, `skipped` | what the commit in force, and those that the loop has not seen, mean for it |
 //! | `state` | which set is in force, what a repair may change, and when a failure is tried again |
 //! | `outcome` | the status of the source |
 //! | `commit_progress` | the status of a commit, for its forge |
@@ -16,13 +18,16 @@
 mod backoff;
 mod commit_progress;
 mod driver;
+mod earlier;
 mod feed;
 mod forge_link;
 mod host;
+mod lookout;
 mod outcome;
 mod reach;
 mod ready_set;
 mod repair;
+mod skipped;
 mod source_set;
 mod state;
 mod take;
@@ -32,8 +37,8 @@ mod tests;
 pub use crate::retry::retry_delay;
 pub use driver::SyncLoop;
 pub use host::{
-    CommittedSet, FetchedCommit, HostAbilities, HostObjection, HostSignal, LoopEvent, LoopHost, LoopSettings,
-    ParsedSet, RepairOrder, SetApplyOutcome, StoredRounds,
+    CommittedSet, HostAbilities, HostObjection, HostSignal, LoopEvent, LoopHost, LoopSettings, OriginOpener, ParsedSet,
+    RepairOrder, RoundLookout, SetApplyOutcome, StoredRounds,
 };
 pub use reach::{FileDigests, KnownFiles, ReachedFiles, StoredChanges, is_read_by_plans};
 pub use repair::{RepairReport, RepairRequest, repair, subjects};

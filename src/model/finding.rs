@@ -33,6 +33,9 @@ pub struct Finding {
     /// What sets it apart from the others with its code.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub detail: Option<FindingDetail>,
+    /// The object that has left the files and stays, as `KIND/NAME`.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub leftover: Option<Box<str>>,
     /// What could stand in the marked place. It serves edits of local files, so it is neither sent nor stored.
     #[serde(skip)]
     pub suggestion: Option<Box<Suggestion>>,
@@ -44,8 +47,6 @@ pub struct Finding {
 pub enum FindingDetail {
     /// A device lacks a key, which the stored device may have.
     MissingKey,
-    /// No hold is what keeps an object from being pruned. Version 0.4.0 sends no detail, so its notes may mean a hold.
-    NotHeld,
 }
 
 /// A word that could take the place of the one that a finding marks.
@@ -68,7 +69,7 @@ impl Suggestion {
 /// A finding equals its stored copy, which has no suggestion.
 impl PartialEq for Finding {
     fn eq(&self, other: &Self) -> bool {
-        let Self { code, severity, message, place, note, also, help, detail, suggestion: _ } = self;
+        let Self { code, severity, message, place, note, also, help, detail, leftover, suggestion: _ } = self;
         *code == other.code
             && *severity == other.severity
             && *message == other.message
@@ -77,6 +78,7 @@ impl PartialEq for Finding {
             && *also == other.also
             && *help == other.help
             && *detail == other.detail
+            && *leftover == other.leftover
     }
 }
 
@@ -174,6 +176,7 @@ impl Finding {
             also: Vec::new(),
             help: Vec::new(),
             detail: None,
+            leftover: None,
             suggestion: None,
         }
     }

@@ -173,6 +173,7 @@ fn with_returning(
         None
     });
     findings.all.extend(undone_files::mark(&input, *past, &mut changes));
+    crate::open_apply::leases::mark(&input, state, &mut changes);
     turns::arrange(&input, state, &mut changes, &mut findings);
     findings.all.extend(secrets::without_value(&wanted, &assumed));
     findings.all.extend(crate::diff::placement::kept_addresses(&input));
@@ -216,6 +217,9 @@ fn check_changes(
         findings.all.extend(restricted::after_pruning(changes, input));
     }
     // A rollback may also delete the holder of an address, after this plan is made.
+    if input.context.sync_policy.is_some() {
+        findings.all.extend(crate::rules::ports::clashes(changes, input.state));
+    }
     if input.hosts == HostedBy::Seedbed && input.context.sync_policy.is_some() {
         findings.all.extend(addresses::clashes(changes, input.state));
         findings.all.extend(addresses::shared_by_profiles(changes, input.state));

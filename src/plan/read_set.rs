@@ -38,6 +38,8 @@ pub fn of_plan(desired: &Desired, mode: Mode, sync_policy: &SyncPolicy, known: &
         reads.keys.insert(SourceKind::key(source));
         if sync_policy.prune.is_some() {
             of_pruning(&mut reads, source, known);
+        } else if sync_policy.is_whole {
+            reads.owned.insert(source.clone());
         }
     }
     reads.kinds.insert(Key::MEMBER.into());

@@ -8,9 +8,11 @@ use super::impact::effect::{restart_needed, used_by};
 use super::impact::lockout::SAFE_APPLY_HINT;
 use super::open_apply::planned_waves::PlannedWaves;
 use super::report::{OfflineMember, Plan};
+use super::rules::effective::is_instance;
 use super::symbols::{NOTE, REFUSED, Style, WARNING, change_symbol, note_symbol};
 use super::text_diff::{self, value};
 use seedbed_kinds::instance::IMAGE_KEYS;
+use seedbed_kinds::instance::service::order::unnumbered;
 use seedbed_kinds::project::Project;
 use seedbed_kinds::{self as kinds, Resource as _, directives};
 use seedbed_model::{Code, Key, PlacementPolicy, natural_order, some_members};
@@ -46,22 +48,20 @@ impl Plan {
         text.push_str(&self.waves.as_ref().map(|waves| self.order(waves, options)).unwrap_or_default());
         let columns = Columns::of(&self.changes);
         let mut earlier_errors = String::new();
-        for change in &self.changes {
-            text.push_str(&line(change, &columns, options));
+        let mut changes = self.changes.iter().peekable();
+        while let Some(change) = changes.next() {
+            let mut equal = Vec::new();
+            while let Some(next) = changes.next_if(|next| self.is_folded_with(change, next, options)) {
+                equal.push(&next.key);
+            }
             // One cause, such as another owner, can refuse every object.
             let errors = errors(change, options);
-            if errors != earlier_errors || self.summary.barred <= REPEATED_ERRORS_MAX {
-                text.push_str(&errors);
-            }
+            let is_repeated = errors == earlier_errors && self.summary.barred > REPEATED_ERRORS_MAX;
+            text.push_str(&line(change, &columns, options));
+            text.push_str(if is_repeated { "" } else { &errors });
+            text.push_str(&self.below(change, options));
+            text.push_str(&the_same_for(&equal, change, options));
             earlier_errors = errors;
-            text.push_str(&diffs(change, options));
-            for consequence in self.consequences.iter().filter(|it| it.key == change.key) {
-                let _ = writeln!(text, "      {} {}", options.paint(Style::Removed, WARNING), consequence.message);
-            }
-            text.push_str(&needed_by(change, options));
-            text.push_str(&usage(change, options));
-            text.push_str(&waits(change, &self.offline, options));
-            text.push_str(&cut_off(change, options));
         }
         // Warnings about lockouts are shown with their change.
         for note in self.notes.iter().filter(|note| note.code != Code::Lockout) {
@@ -77,6 +77,41 @@ impl Plan {
             let _ = writeln!(text, "{}", options.paint(Style::Dim, &left_out));
         }
         text
+    }
+
+    /// The lines below those with the values of a change.
+    fn below(&self, change: &PlannedChange, options: &RenderOptions<'_>) -> String {
+        let mut text = diffs(change, options);
+        for consequence in self.consequences.iter().filter(|it| it.key == change.key) {
+            let _ = writeln!(text, "      {} {}", options.paint(Style::Removed, WARNING), consequence.message);
+        }
+        text + &needed_by(change, options)
+            + &usage(change, options)
+            + &waits(change, &self.offline, options)
+            + &cut_off(change, options)
+    }
+
+    /// Whether two numbered instances of one name get the same change. Their places in a rollout, and what is chosen for each,
+    /// may differ.
+    fn is_folded_with(&self, first: &PlannedChange, next: &PlannedChange, options: &RenderOptions<'_>) -> bool {
+        let stem = unnumbered(&first.key);
+        let is_plain = |change: &PlannedChange| change.barred.is_empty() && change.earlier_key().is_none();
+        if !is_instance(&stem)
+            || stem == first.key
+            || stem != unnumbered(&next.key)
+            || !is_plain(first)
+            || !is_plain(next)
+        {
+            return false;
+        }
+        let shape = |change: &PlannedChange| {
+            let mut general = change.clone();
+            general.fields.retain(|field| !field.computed && field.path != WAVE);
+            general.restarts.retain(|letter| !letter.is_ascii_digit());
+            let details: Vec<String> = details(&general).into_iter().map(|detail| detail.text).collect();
+            (general.action, details, self.below(&general, options).replace(&change.key.name, ""))
+        };
+        shape(first) == shape(next)
     }
 
     /// The order of the members in a rollout.
@@ -111,6 +146,25 @@ impl FieldChange {
         self.is_request()
             || self.after.is_some() && [directives::RENAMED_FROM, directives::REBUILD].contains(&self.path.as_str())
     }
+}
+
+/// The line that names the further instances of a folded block, in their order.
+fn the_same_for(keys: &[&Key], first: &PlannedChange, options: &RenderOptions<'_>) -> String {
+    let number = |key: &Key| key.name.rsplit('-').next()?.parse::<usize>().ok();
+    let mut names = Vec::new();
+    for run in keys.chunk_by(|earlier, later| number(earlier).map(|number| number + 1) == number(later)) {
+        match run {
+            [first, _, .., last] => names.push(format!("{} to {}", first.name, last.name)),
+            few => names.extend(few.iter().map(|key| key.name.clone())),
+        }
+    }
+    if names.is_empty() {
+        return String::new();
+    }
+    let has_wave =
+        first.fields.iter().any(|field| field.path == WAVE) || first.restarts.contains(|it: char| it.is_ascii_digit());
+    let turns = if has_wave { ", each in its turn" } else { "" };
+    format!("    {}\n", options.paint(Style::Strong, &format!("the same for {}{turns}", names.join(", "))))
 }
 
 struct Columns {
@@ -185,7 +239,9 @@ fn details(change: &PlannedChange) -> Vec<Detail> {
         Action::Adopt => "as declared: the manifest owns it from now on",
         Action::Update
             if details.is_empty()
-                && (change.fields.iter().any(FieldChange::is_shown_elsewhere) || !change.restarts.is_empty()) =>
+                && (change.fields.iter().any(FieldChange::is_shown_elsewhere)
+                    || !change.restarts.is_empty()
+                    || !change.restart_needed.is_empty()) =>
         {
             ""
         }

@@ -60,7 +60,7 @@ pub(super) fn change_symbol(change: &PlannedChange) -> (&'static str, Style) {
 }
 
 pub(super) fn note_symbol(note: &Finding) -> (&'static str, Style) {
-    if Code::is_any(&note.code, &[Code::NotPruned, Code::Held, Code::Lockout, Code::InvalidFile]) {
+    if Code::is_any(&note.code, &[Code::NotPruned, Code::LeftOver, Code::Held, Code::Lockout, Code::InvalidFile]) {
         (WARNING, Style::Blocked)
     } else if note.code == Code::ReferenceRead {
         (READ, Style::Dim)

@@ -17,8 +17,8 @@ use seedbed_api::{ObjectsReply, RunningStep};
 use seedbed_kinds::follow_up::{FollowUp, InstanceTurn};
 use seedbed_kinds::{self as kinds, Export};
 use seedbed_model::{
-    CollectMap as _, Generation, Key, LastSeen, LogFault, MemberConditions, MemberName, Object, OrderBy as _, Outdated,
-    Phase, PlacementPolicy, ReasonCode, Revision, Timestamp, natural_order,
+    CollectMap as _, Generation, Key, LastSeen, LeftoverCause, LogFault, MemberConditions, MemberName, Object,
+    OrderBy as _, Outdated, Phase, PlacementPolicy, ReasonCode, Revision, Timestamp, natural_order,
 };
 use seedbed_plan::RolloutProgress;
 use seedbed_plan::turns;
@@ -70,10 +70,34 @@ pub struct Row {
     pub is_known: bool,
     /// Whether there is nothing left to do.
     pub is_converged: bool,
+    /// What keeps it from having converged, although its members have done all their work.
+    pub shortfall: Option<Shortfall>,
     /// Its status on each member that holds it.
     pub cells: BTreeMap<MemberName, Cell>,
     /// The progress of its rollout, if that is in waves.
     pub waves: Option<WaveProgress>,
+}
+
+/// What only a person or another commit supplies.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Shortfall {
+    /// The instance runs without a change that it takes up at its next start.
+    Restart,
+    /// The same for a rebuild.
+    Rebuild,
+    /// The object has left the files, and its source may not delete it.
+    Prune,
+}
+
+impl Shortfall {
+    /// The state in a table.
+    pub fn word(self) -> &'static str {
+        match self {
+            Self::Restart => "Restart needed",
+            Self::Rebuild => "Rebuild needed",
+            Self::Prune => "Not pruned",
+        }
+    }
 }
 
 /// A rollout in waves of members.
@@ -124,10 +148,14 @@ impl StatusView {
         let stopped = stopped_turns(&reply.objects, &silent);
         let replicated = replicas::complete(&reply.objects);
         let mut notices = StatusNotice::of(&reply.objects, &reply.liveness);
+        let leftovers = notice::leftovers(reply);
+        let held_back = leftovers.iter().filter(|leftover| leftover.cause == LeftoverCause::HeldBack);
+        let held_back: BTreeSet<Key> = held_back.map(|leftover| leftover.key.clone()).collect();
+        notices.extend(leftovers.into_iter().map(StatusNotice::Leftover));
         let row = |object| {
             let mut row = Row::of(object, &silent, &waves).with_follow_up(object, &stopped);
             row.is_converged &= !notices.iter().any(|it| it.stalls(&row.key));
-            replicas::note_replica(row, &replicated).known_on(here)
+            replicas::note_replica(row, &replicated).known_on(here).with_shortfall(&held_back)
         };
         let rows = reply.objects.iter().filter(is_wanted).map(row).collect::<Vec<_>>();
         let mut members: Vec<MemberName> = reply.liveness.keys().cloned().collect();
@@ -140,6 +168,15 @@ impl StatusView {
         let conditions = if keys.is_empty() { reply.conditions.clone() } else { MemberConditions::new() };
         let (revision, offline, steps) = (reply.revision, reply.offline.clone(), Vec::new());
         Self { revision, members, silent, offline, outdated, log_faults, conditions, rows, notices, steps }
+    }
+
+    /// The same view for whoever waits for the work of the members, which no [`Shortfall`] prolongs.
+    #[must_use]
+    pub fn without_shortfalls(mut self) -> Self {
+        for row in &mut self.rows {
+            row.is_converged |= row.shortfall.take().is_some();
+        }
+        self
     }
 
     /// The same view with those of these steps that concern its objects. They are not part of the stored state.
@@ -217,9 +254,22 @@ impl Row {
             is_record: object.placement_policy == PlacementPolicy::Record,
             is_known: true,
             is_converged: object.is_converged() && cells.values().all(|cell| cell.is_settled),
+            shortfall: None,
             cells,
             waves,
         }
+    }
+
+    /// `held_back` are the objects that their sources may not prune.
+    fn with_shortfall(self, held_back: &BTreeSet<Key>) -> Self {
+        let has = |reason: ReasonCode| self.cells.values().any(|cell| cell.reason == reason);
+        let shortfall = match self.is_converged {
+            true if held_back.contains(&self.key) => Shortfall::Prune,
+            true if has(ReasonCode::RebuildFailed) => Shortfall::Rebuild,
+            true if has(ReasonCode::RestartNeeded) => Shortfall::Restart,
+            _ => return self,
+        };
+        Self { shortfall: Some(shortfall), is_converged: false, ..self }
     }
 
     /// The status in one word.
@@ -294,6 +344,7 @@ impl Row {
         // Failed members try again, and the others do not start: that may take for ever.
         let is_stopped = self.waves.as_ref().is_some_and(|waves| waves.is_stopped);
         self.phase == Phase::Pending
+            || self.shortfall.is_some()
             || is_stopped
             || self.open().any(|_| true) && self.open().all(|(_, cell)| cell.state.is_blocked())
     }

@@ -7,17 +7,20 @@ use serde_json::{Value, json};
 
 use super::DisplayTime;
 use super::time::rfc3339;
+use seedbed_api::ObjectsReply;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::hold::{self, HoldSpec};
 use seedbed_kinds::records::confirmation::{IncompleteRollback, PendingConfirmation, RemainingChange};
-use seedbed_kinds::source::{SourceKind, SourceState, SourceStatus};
+use seedbed_kinds::source::{Reason, SourceKind, SourceState, SourceStatus};
 use seedbed_kinds::webhook::WebhookStatus;
-use seedbed_model::{HintReader, Key, LastSeen, MemberName, Object, Phase, Timestamp, suggest};
+use seedbed_model::{
+    HintReader, Key, LastSeen, Leftover, LeftoverCause, MemberName, Object, Phase, Timestamp, suggest,
+};
 
 /// A notice.
 #[derive(Clone, Debug)]
 pub enum StatusNotice {
-    /// A source is stalled or suspended: its manifests are not applied.
+    /// A source is stalled or suspended, or cannot reach its repository: its manifests are not applied.
     Source {
         /// Its name.
         name: String,
@@ -44,12 +47,14 @@ pub enum StatusNotice {
     Pending(Box<PendingConfirmation>),
     /// Changes that a rollback could not undo.
     Left(Vec<RemainingChange>),
+    /// An object has left the files of its source, and still exists.
+    Leftover(Leftover),
 }
 
 impl StatusNotice {
     /// Whether it is about a source that cannot apply its manifests.
     pub fn is_stalled_source(&self) -> bool {
-        matches!(self, Self::Source { status, .. } if status.state == SourceState::Stalled)
+        matches!(self, Self::Source { status, .. } if is_failing(status))
     }
 
     /// Whether it says that of the source with this key.
@@ -60,13 +65,13 @@ impl StatusNotice {
     /// Whether it belongs into the status of the object with this key.
     pub(crate) fn is_about(&self, key: &Key) -> bool {
         let is_held = matches!(self, Self::Hold { key: held, .. } if held == key || held.unlocated() == *key || *held == key.unlocated());
-        is_held || self.stalls(key)
+        is_held || self.stalls(key) || matches!(self, Self::Leftover(leftover) if leftover.key == *key)
     }
 
     /// The notices for these objects. Some may be over: only a reader has a clock.
     pub fn of(objects: &[Object], heard: &BTreeMap<MemberName, LastSeen>) -> Vec<Self> {
         let stuck = source_statuses(objects, heard).into_iter().filter_map(|(name, status)| {
-            let is_stuck = matches!(status.state, SourceState::Stalled | SourceState::Suspended);
+            let is_stuck = is_failing(&status) || status.state == SourceState::Suspended;
             is_stuck.then(|| Self::Source { name, status: Box::new(status) })
         });
         let held = hold::held(objects, Timestamp(0)).into_iter().map(|(key, hold)| Self::Hold { key, hold });
@@ -86,7 +91,7 @@ impl StatusNotice {
     pub fn is_over(&self, display_time: &DisplayTime) -> bool {
         match self {
             Self::Hold { hold, .. } => display_time.is_past(hold.until),
-            Self::Source { .. } | Self::Webhook { .. } | Self::Pending(_) | Self::Left(_) => false,
+            Self::Source { .. } | Self::Webhook { .. } | Self::Pending(_) | Self::Left(_) | Self::Leftover(_) => false,
         }
     }
 
@@ -119,6 +124,10 @@ impl StatusNotice {
                     rest.iter().map(|RemainingChange { key, why }| format!("{key} could not be rolled back: {why}"));
                 described.chain([format!("  To hide this: {}", suggest!("confirm --dismiss"))]).collect()
             }
+            Self::Leftover(Leftover { key, cause }) => vec![
+                format!("{key} {}", leftover_text(*cause)),
+                format!("  Delete it, or keep it without an owner: {}", suggest!("adopt --release {}", key)),
+            ],
         }
     }
 
@@ -153,8 +162,34 @@ impl StatusNotice {
                 let described = |rest: &RemainingChange| json!({"about": rest.key.to_string(), "state": "Left", "message": rest.why});
                 rest.iter().map(described).collect()
             }
+            Self::Leftover(Leftover { key, cause }) => {
+                vec![json!({"about": key.to_string(), "state": "LeftOver", "message": leftover_text(*cause)})]
+            }
         }
     }
+}
+
+fn leftover_text(cause: LeftoverCause) -> &'static str {
+    match cause {
+        LeftoverCause::NoPruning => "has left the files, and stays because its source does not prune",
+        LeftoverCause::HeldBack => "has left the files, and its source may not prune it; a plan says why",
+    }
+}
+
+/// Whether the newest manifests of a source are not known to be in force, and only a person or another server can change that.
+fn is_failing(status: &SourceStatus) -> bool {
+    status.state == SourceState::Stalled || status.reason == Reason::FetchFailed
+}
+
+/// The objects of a reply that have left the files of their sources.
+pub(crate) fn leftovers(reply: &ObjectsReply) -> Vec<Leftover> {
+    let statuses = source_statuses(&reply.objects, &reply.liveness);
+    let in_force = statuses.iter().filter(|(_, status)| status.reason == Reason::Applied);
+    let reported = in_force.flat_map(|(_, status)| &status.findings).filter_map(Leftover::of);
+    let mut causes: BTreeMap<Key, LeftoverCause> =
+        reply.leftovers.iter().cloned().chain(reported).map(|leftover| (leftover.key, leftover.cause)).collect();
+    let owned = reply.objects.iter().filter(|object| object.management.source.is_some());
+    owned.filter_map(|object| causes.remove_entry(&object.key)).map(|(key, cause)| Leftover { key, cause }).collect()
 }
 
 /// The status of each source among the objects, by its name.

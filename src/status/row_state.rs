@@ -2,8 +2,8 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use crate::notice::source_statuses;
-use crate::{ObjectVerdict, Row, StatusNotice, StatusView};
+use crate::notice::{leftovers, source_statuses};
+use crate::{ObjectVerdict, Row, Shortfall, StatusNotice, StatusView};
 use seedbed_api::ObjectsReply;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::source::{SourceKind, SourceState};
@@ -18,6 +18,10 @@ pub enum RowState {
     Verdict(ObjectVerdict),
     /// The object has converged, but somebody has changed it since its last apply.
     Drifted,
+    /// The members have done their work, and something else is missing.
+    Short(Shortfall),
+    /// The object has left the files of a source that does not prune.
+    LeftOver,
     /// The state of a source, as `source list` shows it.
     Source(SourceState),
 }
@@ -33,6 +37,8 @@ impl RowState {
             Self::Verdict(ObjectVerdict::Degraded) => "Degraded",
             Self::Verdict(ObjectVerdict::Unknown) => "unknown",
             Self::Drifted => "Drifted",
+            Self::Short(shortfall) => shortfall.word(),
+            Self::LeftOver => "Left over",
             Self::Source(SourceState::Ready) => "Ready",
             Self::Source(SourceState::Reconciling) => "Reconciling",
             Self::Source(SourceState::Stalled) => "Stalled",
@@ -50,7 +56,7 @@ impl RowState {
         if row.is_known && row.phase != Phase::Created {
             Self::Phase(row.phase)
         } else {
-            Self::Verdict(ObjectVerdict::of(row))
+            row.shortfall.map_or_else(|| Self::Verdict(ObjectVerdict::of(row)), Self::Short)
         }
     }
 }
@@ -60,6 +66,7 @@ impl RowState {
 pub struct RowStates {
     sources: BTreeMap<Key, SourceState>,
     drifted: BTreeSet<Key>,
+    leftovers: BTreeSet<Key>,
 }
 
 impl RowStates {
@@ -67,7 +74,7 @@ impl RowStates {
     pub fn of(reply: &ObjectsReply, drifted: BTreeSet<Key>) -> Self {
         let statuses = source_statuses(&reply.objects, &reply.liveness);
         let sources = statuses.into_iter().map(|(name, status)| (SourceKind::key(&name), status.state)).collect();
-        Self { sources, drifted }
+        Self { sources, drifted, leftovers: leftovers(reply).into_iter().map(|leftover| leftover.key).collect() }
     }
 
     /// From a view alone, which knows no drift, and only the sources that are stalled or suspended.
@@ -78,7 +85,7 @@ impl RowStates {
                 sources.insert(SourceKind::key(name), status.state);
             }
         }
-        Self { sources, drifted: BTreeSet::new() }
+        Self { sources, ..Self::default() }
     }
 
     /// The state of a row.
@@ -91,7 +98,11 @@ impl RowStates {
             return RowState::Source(*state);
         }
         let has_drifted = self.drifted.contains(&row.key) || self.drifted.contains(&row.key.unlocated());
-        if own.is_well() && has_drifted { RowState::Drifted } else { own }
+        match own.is_well() {
+            true if has_drifted => RowState::Drifted,
+            true if self.leftovers.contains(&row.key) => RowState::LeftOver,
+            _ => own,
+        }
     }
 
     /// How many of `total` objects have each state, as in `5 objects: 4 converged, 1 stalled`. `rows` may lack converged ones.

@@ -10,7 +10,7 @@ pub enum ObjectVerdict {
     Converged,
     /// Its members are at work, or it waits for its turn.
     Progressing,
-    /// A rollout has stopped before it.
+    /// A rollout has stopped before it, or it waits for a restart or a prune that no apply may make.
     HeldBack,
     /// It fails, or needs a member that is silent.
     Degraded,
@@ -29,6 +29,7 @@ impl ObjectVerdict {
         match row.phase {
             _ if !row.is_known => Self::Unknown,
             _ if row.is_converged => Self::Converged,
+            _ if row.shortfall.is_some() => Self::HeldBack,
             Phase::Errored => Self::Degraded,
             // No member realises a record: it is a source that applies nothing.
             Phase::Created if row.is_record => Self::Degraded,

@@ -61,6 +61,9 @@ impl Row {
             "verdict": ObjectVerdict::of(self).word(),
             "members": members,
         });
+        if let Some(shortfall) = self.shortfall {
+            value["shortfall"] = json!(shortfall.word());
+        }
         if let Some(WaveProgress { order, id: _, wave, max_failures, failed, is_stopped }) = &self.waves {
             value["waves"] = json!({
                 "order": order,

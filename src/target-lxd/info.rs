@@ -28,6 +28,8 @@ pub struct Info {
     pub extensions: BTreeSet<String>,
     /// The storage drivers that it can use; empty when they are unknown.
     pub drivers: BTreeSet<String>,
+    /// Whether it is known to have no driver for virtual machines.
+    pub lacks_machines: bool,
     /// The fingerprint of its certificate, which all members share; empty for untrusted clients.
     pub fingerprint: String,
 }
@@ -59,6 +61,7 @@ impl Info {
             is_trusted: answer["auth"] == "trusted",
             extensions: texts(&answer["api_extensions"], "").into_iter().chain(of_keys).collect(),
             drivers: texts(&machine["storage_supported_drivers"], "Name"),
+            lacks_machines: text("driver") == "lxc",
             fingerprint: text("certificate_fingerprint"),
         }
     }

@@ -39,7 +39,7 @@ mod target;
 mod view;
 mod write;
 
-pub use checks::roots::lost_roots;
+pub use checks::base::complete_against_base;
 pub use formation::MemberRemotes;
 pub use formation::pins::ClusterPins;
 pub use paths::{below_object, of_collection};

@@ -235,6 +235,7 @@ pub fn plan(
     order_networks(&mut plan);
     hint_for_members(&mut plan);
     plan.changes.iter_mut().for_each(|change| add_effects(change, snapshot));
+    state::service::name_repeated_checks(&mut plan, desired, &inventory);
     restarts::name_moves(&mut plan, &state);
     restarts::name_needed(&mut plan, &state);
     if request.selection.is_everything() {

@@ -27,8 +27,8 @@ use seedbed_kinds::profile::is_heritable;
 use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_kinds::{self as kinds, Resource as _};
 use seedbed_model::{
-    ClusterState, Code, Declared, Desired, Finding, FindingDetail, Key, MemberName, Object, Severity, printable,
-    read_bool, words,
+    ClusterState, Code, Declared, Desired, Finding, Key, Leftover, MemberName, Object, Severity, printable, read_bool,
+    words,
 };
 use seedbed_plan::{Action, FieldChange, Plan, PlannedChange, effective};
 use seedbed_target::TargetError;
@@ -49,6 +49,14 @@ pub fn impossible(desired: &Desired, snapshot: &ServerSnapshot) -> Vec<Finding> 
                 Finding { place: Some(declared.place(&["driver"])), ..Code::ServerCannotCreate.error(text) }
                     .helping(format!("it has {}; others need their tools on the host", listed(&drivers))),
             );
+        }
+        let is_machine = effective::is_instance(key) && declared.spec.text("type") == "virtual-machine";
+        let is_new_machine = is_machine && !snapshot.objects.contains_key(key);
+        // Another member of a cluster may have what this one lacks.
+        if is_new_machine && info.lacks_machines && !info.is_clustered {
+            let text = format!("{key}: {} on {} cannot run virtual machines", info.display_name(), info.name);
+            let help = "its host needs KVM and QEMU; its log says what is missing";
+            findings.push(Code::ServerCannotCreate.error(text).at(declared.place(&["type"])).helping(help));
         }
         for (field, extension) in needed_extensions(key, declared).filter(|(_, it)| !info.extensions.contains(*it)) {
             let finding = absent(&format!("{key}: this `{field}`"), extension, &[info.display_name()], Severity::Error);
@@ -196,8 +204,7 @@ pub(crate) fn used_deletions(plan: &Plan, snapshot: &ServerSnapshot) -> Vec<(Key
 
 /// The note for an object that a plan would prune otherwise.
 pub(crate) fn not_pruned(key: &Key, why: &str) -> Finding {
-    let text = format!("{key} is no longer declared, but stays: {why}");
-    Finding { severity: Severity::Note, detail: Some(FindingDetail::NotHeld), ..Code::NotPruned.warning(text) }
+    Leftover::held_back(key, &format!(": {why}"))
 }
 
 fn in_use(key: &Key, changed: &BTreeSet<Key>, snapshot: &ServerSnapshot) -> Option<Finding> {

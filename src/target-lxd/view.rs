@@ -17,8 +17,8 @@ use seedbed_kinds::instance::service::files::DeclaredFile;
 use seedbed_kinds::secrets::SecretValues;
 use seedbed_kinds::{Resource as _, secrets};
 use seedbed_model::{
-    Assignment, CollectMap as _, Condition, ConditionState, Config, Desired, Generation, Key, Object, Phase, Placement,
-    PlacementPhase, Policy, ProjectName, ReasonCode, Spec, Timestamp,
+    Assignment, CollectMap as _, Condition, ConditionState, Config, Desired, Generation, Key, Leftover, Object, Phase,
+    Placement, PlacementPhase, Policy, ProjectName, ReasonCode, Spec, Timestamp,
 };
 use seedbed_target::TargetError;
 
@@ -46,6 +46,8 @@ pub fn reply(snapshot: &ServerSnapshot, inventory: &Inventory, keys: &[Key]) -> 
 /// The same with the holds, and the failures of the last applies. An object that could not be created is listed as errored.
 pub fn with_failures(snapshot: &ServerSnapshot, inventory: &Inventory, keys: &[Key]) -> ObjectsReply {
     let mut reply = reply(snapshot, inventory, keys);
+    reply.leftovers =
+        inventory.entries().filter_map(|(key, entry)| Some(Leftover { key, cause: entry.left? })).collect();
     let failed = inventory.failures.iter().filter_map(|(key, failure)| {
         Some((key.parse().ok()?, format!("the last apply has failed: {}", failure.message), failure.at))
     });

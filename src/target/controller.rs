@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
+use super::health::LackingHealth;
 use super::tried::TriedSet;
 use seedbed_kinds::records::trial::Trial;
 use seedbed_kinds::source::{Reason, SourceState, SourceStatus, Suspension};
@@ -28,6 +29,9 @@ pub struct ControllerReport {
     /// The last commit that has passed its gate.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub admitted: String,
+    /// The instances that it has found not to be healthy.
+    #[serde(skip_serializing_if = "LackingHealth::is_empty")]
+    pub lacking_health: LackingHealth,
 }
 
 /// What a controller reads.
@@ -87,7 +91,14 @@ pub fn suspended(status: SourceStatus, source: &str, suspension: Suspension, now
         let message = format!("it changes nothing until {end}; {hint}");
         return status.state(SourceState::Suspended, Reason::Suspended, &message, now);
     }
-    let status = SourceStatus { digest: String::new(), commit: String::new(), applied: Revision::default(), ..status };
+    let status = SourceStatus {
+        undone_commit: if status.commit.is_empty() { status.undone_commit } else { status.commit },
+        digest: String::new(),
+        commit: String::new(),
+        partial_commit: String::new(),
+        applied: Revision::default(),
+        ..status
+    };
     status.state(SourceState::Suspended, Reason::Suspended, &format!("it changes nothing; {hint}"), now)
 }
 

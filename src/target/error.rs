@@ -86,6 +86,8 @@ pub enum Outage {
     NotReady,
     /// The answer did not arrive in time.
     TimedOut,
+    /// Nothing has failed: the client has stopped waiting for an instance, because it has other work.
+    Postponed,
 }
 
 use TargetErrorKind::{PartlyDone, Refused, Stale, TrialFailed, Unavailable};
@@ -128,6 +130,16 @@ impl TargetError {
     /// Whether the state has changed since the plan was made.
     pub fn is_stale(&self) -> bool {
         self.kind == Stale
+    }
+
+    /// The error of a wait that a [`WaitSwitch`](crate::WaitSwitch) has ended.
+    pub fn postponed(message: impl Into<String>) -> Self {
+        Self::new(Unavailable(Outage::Postponed), message)
+    }
+
+    /// Whether it is one.
+    pub fn is_postponed(&self) -> bool {
+        matches!(self.kind, Unavailable(Outage::Postponed) | PartlyDone(Outage::Postponed))
     }
 
     /// Whether a round gives its set up, or tries it again.

@@ -16,6 +16,7 @@ mod changes;
 mod cluster;
 pub mod controller;
 mod error;
+pub mod health;
 mod history;
 mod inspection;
 mod kept;
@@ -26,8 +27,10 @@ pub mod refusal;
 mod resume;
 mod sources;
 mod tried;
+mod waits;
 
 use futures_util::future::BoxFuture;
+use tokio::sync::watch;
 
 use seedbed_api::PlanRequest;
 use seedbed_model::Timestamp;
@@ -43,6 +46,7 @@ pub use ownership::{TargetOwnership, hold_object};
 pub use resume::{OpenTrials, UndoneTrial};
 pub use sources::{RoundRequest, SOURCES_PATH, StoredSource, TargetSources, source_path};
 pub use tried::TriedSet;
+pub use waits::{WaitEnd, WaitSwitch};
 
 /// A server as commands see it.
 pub trait Target:
@@ -72,4 +76,11 @@ pub trait Target:
 
     /// Ends the running commit after its current step. It is ready when that commit has ended, which has to be polled meanwhile.
     fn interrupt(&self) -> BoxFuture<'_, ()>;
+
+    /// Runs health checks until it is dropped. A target that [runs them by itself](Capability::WorksInBackground) does nothing.
+    fn watch_health<'a>(
+        &'a self,
+        orders: watch::Receiver<health::HealthOrders>,
+        results: &'a watch::Sender<health::HealthResults>,
+    ) -> BoxFuture<'a, !>;
 }

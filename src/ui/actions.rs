@@ -40,7 +40,7 @@ const OUTCOMES: [(&str, &str, &str); 18] = [
     ("restart", OBJECT, "The instance was restarted."),
     ("snapshot", OBJECT, "The snapshot was taken."),
     ("release-here", OBJECT, "The hold has ended."),
-    ("sync", SOURCE, "The source is being read."),
+    ("sync", SOURCE, "The source was asked to read its manifests. Its state is below."),
     ("retry", SOURCE, "The manifests that were rolled back are being tried again."),
     ("suspend", SOURCE, "The source is suspended."),
     ("resume", SOURCE, "The source is resumed."),

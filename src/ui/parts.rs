@@ -5,7 +5,9 @@ use serde_json::Value;
 
 use super::links;
 use super::visit::Visit;
+use seedbed_kinds::Resource as _;
 use seedbed_kinds::records::saved_plan::SavedPlan;
+use seedbed_kinds::source::SourceKind;
 use seedbed_model::{Timestamp, is_sha256_hex};
 use seedbed_status::{DisplayTime, rfc3339};
 
@@ -24,7 +26,7 @@ impl Tone {
     /// The tone of a state as the API or the terminal words it. A word that is not known never looks good.
     pub fn of(word: &str) -> Self {
         match word.to_lowercase().as_str() {
-            "ready" | "created" | "online" | "running" | "good" | "done" | "healthy" => Self::Good,
+            "ready" | "created" | "converged" | "online" | "running" | "good" | "done" | "healthy" => Self::Good,
             "stalled" | "offline" | "errored" | "error" | "failed" | "failing" | "blocked" | "unhealthy" => Self::Bad,
             "?" | "unknown" => Self::Unknown,
             "defined" | "waiting" | "reconciling" | "pending" | "deleting" | "evacuating" | "restoring"
@@ -59,7 +61,7 @@ pub fn known(visit: &Visit, word: &str) -> String {
 
 /// The heading of a page, with a line below it.
 pub fn heading(title: &str, lead: &str) -> Markup {
-    html! { div class="heading" { h1 { (title) } p { (prose(lead)) } } }
+    html! { div class="heading" { h1 { (title) } p { (lead) } } }
 }
 
 /// A message, in which what stands between backticks is code. An unpaired backtick stays.
@@ -101,6 +103,9 @@ pub fn search(visit: &Visit) -> Markup {
     html! {
         form role="search" {
             input type="search" name="q" value=(visit.fields.text("q")) aria-label="Filter" placeholder="Filter: word -word";
+            @if let Some(object) = Some(visit.fields.text("object")).filter(|object| !object.is_empty()) {
+                input type="hidden" name="object" value=(object);
+            }
             button { "Filter" }
         }
     }
@@ -147,7 +152,11 @@ pub fn hold_controls(label: &str) -> Markup {
 /// A link to an object.
 pub fn object_link(key: &str) -> Markup {
     let (kind, name) = key.split_once('/').unwrap_or(("", key));
-    let link = if kind == SavedPlan::KIND { links::item("plans", name) } else { links::item("objects", key) };
+    let link = match kind {
+        SavedPlan::KIND => links::item("plans", name),
+        SourceKind::KIND => links::item("sources", name),
+        _ => links::item("objects", key),
+    };
     html! { a class="key" href=(link) { span { (kind) "/" } (name) } }
 }
 

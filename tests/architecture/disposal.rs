@@ -11,8 +11,16 @@ const HOSTS: [&str; 3] = ["src/linux/volumes/", "src/fake/", "src/workloads/imag
 
 /// The calls of the host that can destroy something, each with the further files that may make it.
 const CALLS: [(&str, &str, &[&str]); 4] = [
-    // A snapshot under a freeze, and the rename of volumes that a joining member finds.
-    ("volumes", "act", &["src/kinds/instance/actuator.rs", "src/kinds/storage_pool/joining.rs"]),
+    // A snapshot under a freeze or before a start, and the rename of volumes that a joining member finds.
+    (
+        "volumes",
+        "act",
+        &[
+            "src/kinds/instance/actuator.rs",
+            "src/kinds/instance/start_snapshot.rs",
+            "src/kinds/storage_pool/joining.rs",
+        ],
+    ),
     ("volumes", "overwrite", &[]),
     // It asks for the order first.
     ("backups", "restore", &["src/kinds/backups/restore.rs"]),

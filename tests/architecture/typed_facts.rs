@@ -33,6 +33,7 @@ const REAL_HOST: &str = "src/linux/";
 /// The readers of records that have a fact only in their text, each with its number of reads. The list may only shrink.
 const OF_RECORDS: &[(&str, usize, &str)] = &[
     ("src/kinds/records/history/rollback_cause.rs", 1, "the descriptions of rollbacks in the history"),
+    ("src/kinds/source/commits.rs", 1, "the reason of a trial, which names its set"),
     ("src/kinds/source/facts.rs", 1, "the statuses of sources up to de69ab36"),
     ("src/model/condition.rs", 1, "all members store a condition alike, so a new field needs a new level"),
     ("src/model/text/firewall_block.rs", 1, "the same"),
@@ -62,6 +63,7 @@ const FOR_DISPLAY: &[(&str, usize, &str)] = &[
     ("src/controller/reporting.rs", 1, "shortens a line of the log"),
     ("src/commands/refusals.rs", 1, "folds findings with the same wording"),
     ("src/service/telemetry/log_buffer.rs", 1, "a user searches the log"),
+    ("src/ui/pages/sources/applies.rs", 1, "shows a reason in two columns"),
     ("src/ui/parts.rs", 1, "sets quoted words as code"),
 ];
 

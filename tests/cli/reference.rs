@@ -64,13 +64,14 @@ fn the_reference_of_states_is_current() {
             "Objects",
             "The column STATUS of `seedbed status` has one state for each object. An object that exists on its members has a \
             *verdict*, or is `Drifted` if it has converged and somebody has changed it since its last apply. \
-            A source has [its own state](#sources).",
+            `Restart needed`, `Rebuild needed` and `Not pruned` wait for a person or another commit, and have not converged; JSON has them in `shortfall`. \
+            `Left over` has left the files of a source that does not prune. A source has [its own state](#sources).",
             variants("status/verdict.rs", "ObjectVerdict", false).replace("HeldBack", "Held back"),
         ),
         (
             "Phases",
-            "Until an object is created, and while it is deleted, the column has its phase. JSON, CSV, the options of lists \
-            and the web page always show the phase, or `Degraded` for a created object that fails.",
+            "Until an object is created, and while it is deleted, the column has its phase. JSON, CSV and the options of lists \
+            always show the phase, or `Degraded` for a created object that fails.",
             variants("model/object.rs", "Phase", false),
         ),
         (

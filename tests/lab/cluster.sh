@@ -4,7 +4,15 @@
 seedbed() { "$PROGRAM" "$@" </dev/null; }
 on() { SEEDBED_DIR=$LAB/$1 nsenter --net="/run/netns/$1" "$PROGRAM" "${@:2}" </dev/null; }
 create_bridge() { seedbed network create "$@"; }
-settle() { within "${1:-90}" seedbed status >/dev/null; }
+settle() { within "${1:-90}" is_at_rest; }
+
+# Whether all has converged, except what waits for a person, such as a restart.
+is_at_rest() {
+    seedbed status >/dev/null || seedbed status -f json 2>/dev/null | python3 -c '
+import json, sys
+rows = [row for row in json.loads(sys.stdin.read() or "{}").get("objects", []) if not row["converged"]]
+sys.exit(not rows or not all("shortfall" in row for row in rows))'
+}
 
 start_member() {
     mkdir -p "$1"

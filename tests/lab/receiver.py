@@ -8,8 +8,10 @@ from http.server import BaseHTTPRequestHandler, HTTPServer
 class Receiver(BaseHTTPRequestHandler):
     def do_POST(self) -> None:
         message = json.loads(self.rfile.read(int(self.headers["content-length"])))
-        data = message["data"]
-        print(self.path, message["type"], data.get("object"), data.get("state", data.get("planned")), flush=True)
+        if data := message.get("data"):
+            print(self.path, message["type"], data.get("object"), data.get("state", data.get("planned")), flush=True)
+        else:
+            print(self.path, message["text"], flush=True)
         self.send_response(204)
         self.end_headers()
 

@@ -2,7 +2,7 @@
 
 LAWS_QUICK := $(addprefix laws-quick-,members lxd incus)
 .PHONY: laws laws-members laws-remote laws-quick $(LAWS_QUICK)
-laws: laws-members laws-remote laws-commits laws-rollbacks laws-defaults
+laws: laws-members laws-remote laws-commits laws-rollbacks laws-defaults laws-promotion
 laws-quick: $(LAWS_QUICK)
 laws-members laws-remote $(LAWS_QUICK): test-program
 laws laws-members laws-remote: PACKAGES += age
@@ -44,6 +44,11 @@ laws-rollbacks: test-program lxd incus incus7
 laws-defaults: test-program lxd incus incus7
 	$(ROLLBACKS) --law secrets --seed $(SEED) --seeds 16 --commits 4
 	$(ROLLBACKS) --law last-files --seed $(SEED) --seeds 16 --commits 3
+
+# Successes at a real Gitea, skipped commits and plans against a base, with new seeds on each product.
+.PHONY: laws-promotion
+laws-promotion: test-program lxd incus incus7 pipeline-tools
+	$(ROLLBACKS) --law promotion --seed $(SEED) --seeds 12 --commits 9
 
 # Fixed seeds. Without root only the unit tests run, unless SEEDBED_REQUIRE_ROOT is set.
 LAWS_NEED_ROOT = [ "$$(id -u)" = 0 ] || [ -n "$$SEEDBED_REQUIRE_ROOT" ] || { echo "The laws were not checked: they need root."; exit; }

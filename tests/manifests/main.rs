@@ -228,6 +228,7 @@ const NOT_IN_FILES: &[(&str, &str)] = &[
     ("SB197", "src/gitops-member"),
     ("SB144", "src/membership"),
     ("SB089", "src/plan"),
+    ("SB095", "src/plan"),
     ("SB090", "src/plan"),
     ("SB091", "src/service"),
     ("SB092", "src/plan"),

@@ -5,7 +5,7 @@ GITLAB_CI_LOCAL_VERSION := 4.75.1
 
 .PHONY: pipelines pipeline-tools
 pipelines: test-program lxd incus pipeline-tools
-	PROGRAM=$(TEST_PROGRAM) JOBS=1 tests/laws/run-scripts pipelines/policies pipelines/promotion \
+	PROGRAM=$(TEST_PROGRAM) JOBS=1 tests/laws/run-scripts pipelines/policies pipelines/promotion pipelines/stages \
 	    'pipelines/forges github' 'pipelines/forges gitlab' 'pipelines/preseeds lxd' 'pipelines/preseeds incus' pipelines/examples
 
 pipeline-tools: packages node

@@ -87,7 +87,7 @@ fn a_client_does_not_lock_itself_out() {
             server.try_on(1, &format!("seedbed apply site.yaml --remote prod {owned}")).1
         };
         assert_has(&apply(&manifest("restricted: true")), &["would lose its own access"]);
-        assert_has(&apply("profiles: [{name: web}]"), &["stays: this client uses it", "Converged"]);
+        assert_has(&apply("profiles: [{name: web}]"), &["stays: this client uses it", "1 object is not pruned"]);
         assert_eq!(access(server, "ci"), "trusted");
     });
 }

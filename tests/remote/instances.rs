@@ -16,6 +16,14 @@ fn state(server: &Server, name: &str) -> Value {
     server.get(&format!("/1.0/instances/{name}/state"))
 }
 
+/// Whether `status` says so. It then exits with 4.
+fn needs_restart(server: &Server, instance: &str) -> bool {
+    let (code, said) = server.try_on(1, &format!("seedbed --remote local status instance/{instance}"));
+    let is_needed = said.contains("need a restart");
+    assert_eq!(code, if is_needed { 4 } else { 0 }, "{said}");
+    is_needed
+}
+
 #[test]
 fn an_instance_has_the_declared_power_and_keeps_its_identity() {
     with(|server| {
@@ -57,7 +65,7 @@ instances:
         assert!(pids()[0] != before[0] && pids()[1] == before[1]);
         assert_has(&server.sh("lxc exec willing -- cat /proc/1/environ"), &["MODE=two"]);
 
-        let outdated = |name: &str| server.seedbed(0, &format!("status instance/{name}")).contains("need a restart");
+        let outdated = |name: &str| needs_restart(server, name);
         assert_eq!((outdated("willing"), outdated("steady")), (false, true));
         server.sh("lxc restart --force steady");
         assert!(!outdated("steady"));
@@ -81,7 +89,7 @@ fn an_instance_needs_a_restart_when_its_other_profiles_give_it_another_environme
 instances: [{{name: heir, image: tiny, profiles: [default, {profiles}], state: running}}]"
             )
         };
-        let is_outdated = || server.seedbed(0, "status instance/heir").contains("need a restart");
+        let is_outdated = || needs_restart(server, "heir");
         server.apply(&manifest("app, label"), "");
         assert!(!server.apply(&manifest("app"), "").contains("restart") && !is_outdated());
         for profiles in ["label", "app"] {
@@ -112,7 +120,7 @@ instances:
             )
         };
         let pids = || ["fixed", "leasing"].map(|name| state(server, name)["pid"].clone());
-        let is_outdated = |name: &str| server.seedbed(0, &format!("status instance/{name}")).contains("need a restart");
+        let is_outdated = |name: &str| needs_restart(server, name);
         server.apply(&manifest(1, 9), "");
         let first = pids();
         let output = server.apply(&manifest(1, 10), "");

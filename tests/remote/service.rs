@@ -289,7 +289,11 @@ fn a_plan_names_a_virtual_machine_and_the_form_of_an_image_of_a_registry() {
         server.apply("storage_pools: [{name: data, driver: dir}]", "");
         server.sh("lxc profile device add default root disk path=/ pool=data");
         server.write("site.yaml", "instances: [{name: vm, image: tiny, type: virtual-machine}]");
-        assert_has(&server.seedbed(2, "plan site.yaml"), &["virtual-machine"]);
+        let has_machines = server.get("/1.0")["environment"]["driver"] != "lxc";
+        let is_refused = !has_machines && server.get("/1.0")["environment"]["server_clustered"] == false;
+        let plan = server.seedbed(if is_refused { 1 } else { 2 }, "plan site.yaml");
+        assert_has(&plan, &["virtual-machine"]);
+        assert_eq!(plan.contains("cannot run virtual machines"), is_refused, "{plan}");
         server.write("site.yaml", "instances: [{name: db, image: 'docker:mysql'}]");
         assert_has(&server.seedbed(1, "plan site.yaml"), &["oci://"]);
     });

@@ -16,10 +16,25 @@ values() { values_in node1 node2 node3; }
 # shellcheck disable=SC2016
 release() { echo "profiles: [{name: web, config: {user.site: \"\${SITE}-$1\"}}]" >fleet/base/web.yaml && commit "release $1"; }
 push_hook() { curl -s -o /dev/null -w '%{http_code}' -H "X-Gitlab-Token: $1" -d '{}' "$listener${2:-/hook}"; }
-page() {
+browse() {
     chromium --headless --no-sandbox --disable-gpu --no-first-run --disable-background-networking \
-        --user-data-dir="$LAB/browser" --dump-dom $listener/ 2>/dev/null | sed 's/<[^>]*>/ /g' | tr -s ' '
+        --user-data-dir="$LAB/browser" --virtual-time-budget=2000 --dump-dom "$1" 2>/dev/null
 }
+as_text() { sed 's/<[^>]*>/ /g' | tr -s ' '; }
+page() { browse $listener/ | as_text; }
+# The rows of the page as a phone shows them, in the columns of `status`. The page allows no script, so a copy is measured.
+rows_on_phone() {
+    { curl -s $listener/ && echo "<script src='file://$here/../sites/rows-on-phone.js'></script>"; } >phone.html
+    printf %s '<iframe src=phone.html width=390 height=844></iframe><pre></pre>
+        <script>onmessage = (event) => { document.querySelector("pre").textContent = "\n" + event.data + "\n"; };</script>' >frame.html
+    browse "file://$LAB/frame.html" | sed -n '/<pre>/,/<\/pre>/p' | grep '^row '
+}
+# agrees SITE ROW: `status` and the page have this commit, state, drift and health for a site.
+agrees() {
+    eventually "^$1 $2\$" status_without_counts
+    eventually "^row $1 $2\$" rows_on_phone
+}
+status_without_counts() { in_checkout status -f csv 2>/dev/null | sed -E 's/,[0-9-]+,/ /; s/,([^ ])/ \1/g; s/"//g'; }
 
 for member in node1 node2 node3; do machine $member; done
 start_member node1 >/dev/null
@@ -104,8 +119,20 @@ expect 1 'source new' seedbed doctor --remote incus
 for event in 'apply None None' 'heal None None' 'source None Stalled'; do eventually "^/fleet $event\$" cat events; done
 
 section the page
-expect 0 "new incus Incus [0-9.]+ Stalled $good none" page
-for text in "home Seedbed Ready $(short_commit) none" 'away nowhere Unknown' "Repaired drift from commit $good update profile/web"; do
+in_fleet checkout -q "$good" .seedbed.yaml
+agrees new "$good Stalled none healthy"
+agrees home "$(short_commit) Ready none healthy"
+expect 0 '' in_checkout hold profile/web --site old --for 1h --reason test
+lxc profile set web user.site=hush-held
+agrees old "$(short_commit) Ready 1 object, 1 held healthy"
+expect 0 '' in_checkout hold release profile/web --site old
+kill -STOP "$(cat node2.pid)"
+eventually '^row old unknown Unknown unknown unknown$' rows_on_phone
+kill -CONT "$(cat node2.pid)"
+agrees old "$(short_commit) Ready none healthy"
+in_fleet checkout -q HEAD .seedbed.yaml
+expect 0 "That is commit $(short_commit)" page
+for text in 'As of' 'away nowhere Unknown' "Repaired drift from commit $good update profile/web"; do
     grep -qF "$text" said || fail "the page lacks '$text': $(cat said)"
 done
 ! grep -qE 'hush|new-4' said || fail "the page shows a value: $(cat said)"

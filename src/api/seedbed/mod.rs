@@ -241,6 +241,9 @@ pub struct ObjectsReply {
     /// The configuration keys that are left out because their values are secrets, by object (`KIND/NAME`).
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     pub hidden: BTreeMap<String, Vec<String>>,
+    /// What the records on an LXD or Incus say has left the files. A cluster has that in the statuses of its sources.
+    #[serde(skip)]
+    pub leftovers: Vec<seedbed_model::Leftover>,
 }
 
 /// The response of `GET /1.0/seedbed/problems`.

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use clap::Args;
 
-use super::secrets::resolved;
+use super::secrets::{resolved, resolved_in_part};
 use crate::session::Session;
 use crate::site::siblings::moved_data;
 use seedbed_api::PlanRequest;
@@ -12,7 +12,7 @@ use seedbed_gitops::site::SiteRoot;
 use seedbed_gitops::{reference_notes, withhold_references};
 use seedbed_kinds::source::DELETES_MAX;
 use seedbed_manifest::{Source, Variables, locate_with_variables};
-use seedbed_model::{Canary, Desired, Finding, ReadFiles, Revision, Selection, SyncPolicy};
+use seedbed_model::{Canary, Desired, Finding, Key, ReadFiles, Revision, Selection, Severity, SyncPolicy};
 use seedbed_plan::Plan;
 use seedbed_target::SecretsInPlan;
 use seedbed_target::TargetError;
@@ -83,6 +83,15 @@ pub struct ApplySelection {
     pub exclude: Vec<String>,
 }
 
+/// What becomes of a secret that cannot be read. That of an object which the command leaves out never matters.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum UnreadableSecrets {
+    /// There is no plan.
+    Refused,
+    /// The plan does not compare it, and must not be committed.
+    Unknown,
+}
+
 /// What a command asks to apply.
 #[derive(Debug)]
 pub struct Invocation {
@@ -92,6 +101,10 @@ pub struct Invocation {
     pub sources: Vec<Source>,
     /// Where the references of the manifests were read. The target gets only their values.
     pub reference_notes: Vec<Finding>,
+    /// The objects whose secrets could not be read, each with the error.
+    pub unread: Vec<(Key, Finding)>,
+    /// What becomes of these.
+    pub unreadable: UnreadableSecrets,
     /// The findings for the parts of the manifests that the target does not get.
     pub not_in_force: Vec<Finding>,
     /// The files, for the heading.
@@ -129,6 +142,8 @@ impl Invocation {
             desired,
             sources,
             reference_notes: Vec::new(),
+            unread: Vec::new(),
+            unreadable: UnreadableSecrets::Refused,
             not_in_force: Vec::new(),
             title,
             is_merge: how.merge,
@@ -156,12 +171,21 @@ impl Invocation {
     ///
     /// # Errors
     /// The references that cannot be resolved.
-    pub async fn resolved(mut self, session: &Session) -> Result<Self, Failure> {
+    pub async fn resolved(mut self, unreadable: UnreadableSecrets, session: &Session) -> Result<Self, Failure> {
         let reference_notes = reference_notes(&mut self.desired);
         if !reference_notes.is_empty() && session.may_only_plan().await {
             withhold_references(&mut self.desired);
         }
-        Ok(Self { desired: resolved(self.desired, session).await?, reference_notes, ..self })
+        if unreadable == UnreadableSecrets::Refused && self.selection.is_everything() {
+            return Ok(Self { desired: resolved(self.desired, session).await?, reference_notes, ..self });
+        }
+        let (desired, unread) = resolved_in_part(self.desired, session).await?;
+        Ok(Self { desired, unread, unreadable, reference_notes, ..self })
+    }
+
+    /// The errors for the secrets that a plan needs, and that could not be read.
+    pub fn unread_in(&self, plan: &Plan) -> Vec<Finding> {
+        self.unread.iter().filter(|(key, _)| !plan.left_out.contains(key)).map(|(_, error)| error.clone()).collect()
     }
 
     /// Rolls back to a revision.
@@ -186,6 +210,16 @@ impl Invocation {
             let errors = moved_data(root, name, &self.desired, &plan, session).await?;
             plan.barred.extend(errors);
         }
+        let unread = self.unread_in(&plan);
+        if self.unreadable == UnreadableSecrets::Refused && !unread.is_empty() {
+            return Err(TargetError::invalid("cannot resolve the secrets of the manifest").with_findings(unread));
+        }
+        let unknown = |error: Finding| Finding {
+            severity: Severity::Note,
+            message: format!("unknown, and not compared: {}", error.message),
+            ..error
+        };
+        plan.notes.extend(unread.into_iter().map(unknown));
         if !whole && !plan.barred.is_empty() {
             return Err(self.located(TargetError::barred(plan.barred)));
         }

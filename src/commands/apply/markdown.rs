@@ -13,19 +13,39 @@ const BYTES_MAX: usize = 60_000;
 /// The room for the text around the code block.
 const FRAME_BYTES: usize = 500;
 
-/// The plan with its errors, in at most [`BYTES_MAX`] bytes.
-pub fn summary(plan: &Plan, title: &str) -> String {
-    let verdict = match (plan.barred.is_empty(), plan.is_empty()) {
+/// What a plan comes to, for a heading.
+pub fn verdict(plan: &Plan) -> &'static str {
+    match (plan.barred.is_empty(), plan.is_empty()) {
         (false, _) => "refused",
         (true, false) => "changes",
         (true, true) if plan.has_undecided_changes() => "changes whose effect depends on the cluster",
         (true, true) if plan.has_uncompared_secrets() => "secrets not compared, no other changes",
         (true, true) => "no changes",
-    };
-    let remark = match plan.has_uncompared_secrets() {
+    }
+}
+
+fn remark(plan: &Plan) -> &'static str {
+    match plan.has_uncompared_secrets() {
         true => "Secrets were not compared: the apply may change them, and restart what uses them.\n\n",
         false => "",
-    };
+    }
+}
+
+/// The notes of a plan whose changes are shown elsewhere.
+pub fn notes(plan: &Plan, title: &str) -> String {
+    let lines: Vec<String> =
+        once(format!("Notes  {title}")).chain(plan.notes.iter().map(|note| format!("  ? {}", note.message))).collect();
+    format!("### seedbed plan: notes\n\n{}{}", remark(plan), code_block(&lines.join("\n")))
+}
+
+/// The summary of plans without changes.
+pub fn unchanged(verdict: &str, title: &str) -> String {
+    format!("### seedbed plan: {verdict}\n\n{}", code_block(&format!("Plan  {title}: nothing to change")))
+}
+
+/// The plan with its errors, in at most [`BYTES_MAX`] bytes.
+pub fn summary(plan: &Plan, title: &str) -> String {
+    let (verdict, remark) = (verdict(plan), remark(plan));
     // Errors come first, so that a cut keeps them.
     let mut lines: Vec<String> = plan.barred.iter().map(|error| format!("! {error}")).collect();
     lines.push(plan.render(&RenderOptions::plain(title)));

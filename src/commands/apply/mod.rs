@@ -19,7 +19,7 @@ mod trial;
 pub(crate) mod unmigrated;
 
 pub use commit::{Done, commit, execute, report, wait_for};
-pub use invocation::{ApplySelection, How, Invocation};
+pub use invocation::{ApplySelection, How, Invocation, UnreadableSecrets};
 pub use plan::{barred, plan, rest_after, show, text, whole};
 pub use secrets::{resolved, resolver};
 pub use trial::{RollbackArgs, resume_trial, rollback_warnings};

@@ -1,11 +1,17 @@
 //! The parts of manifests that a command does not put into force. An apply that leaves any is not called converged.
 
+use std::collections::BTreeSet;
+
 use serde_json::Value;
 
 use crate::session::Session;
 use seedbed_api::paths::{MEMBERS, SERVER};
+use seedbed_kinds::Resource as _;
+use seedbed_kinds::instance::Instance;
 use seedbed_manifest::{DeclaredCluster, Loaded};
-use seedbed_model::{Code, Desired, Finding, Key, Severity, is_same_address, plural, with_port};
+use seedbed_model::{
+    Code, Desired, Finding, Key, Leftover, LeftoverCause, Severity, is_same_address, plural, with_port,
+};
 use seedbed_plan::Plan;
 use seedbed_target::Capability;
 use seedbed_target_lxd::info::Info;
@@ -72,11 +78,24 @@ pub fn notes<'a>(plan: &'a Plan, session: &Session) -> Vec<&'a Finding> {
     plan.notes.iter().filter(|note| note.code == Code::NotInForce || !catches_up && is_skipped(note)).collect()
 }
 
-/// What stands in place of "converged", if there are such notes.
+/// What stands in place of "converged", if there are such notes, needed restarts, or objects that are not pruned.
 pub fn remark(plan: &Plan, session: &Session) -> Option<String> {
-    let count = notes(plan, session).len();
-    let verb = if count == 1 { "is" } else { "are" };
-    (count > 0).then(|| format!("{} of the manifests {verb} not in force", plural(count, "part")))
+    let restarts: BTreeSet<&Key> = plan.changes.iter().flat_map(|change| &change.restart_needed).collect();
+    let held_back = plan.notes.iter().filter_map(Leftover::of).filter(|it| it.cause == LeftoverCause::HeldBack);
+    let sentence = |count: usize, noun: &str, [of_one, of_many]: [&str; 2]| {
+        (count > 0).then(|| format!("{} {}", plural(count, noun), if count == 1 { of_one } else { of_many }))
+    };
+    let parts = [
+        sentence(
+            notes(plan, session).len(),
+            "part",
+            ["of the manifests is not in force", "of the manifests are not in force"],
+        ),
+        sentence(restarts.len(), Instance::WORDS.spoken, ["needs a restart", "need a restart"]),
+        sentence(held_back.count(), "object", ["is not pruned", "are not pruned"]),
+    ];
+    let parts: Vec<String> = parts.into_iter().flatten().collect();
+    (!parts.is_empty()).then(|| parts.join(", and "))
 }
 
 /// The same for the JSON of an apply.
@@ -84,6 +103,8 @@ pub fn add_to(result: &mut Value, plan: &Plan, session: &Session) {
     let notes = notes(plan, session);
     if !notes.is_empty() {
         result["not_in_force"] = serde_json::json!(notes);
+    }
+    if remark(plan, session).is_some() {
         result["status"]["converged"] = false.into();
     }
 }

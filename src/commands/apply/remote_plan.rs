@@ -3,6 +3,7 @@
 //! The file has the request beside the plan. An apply plans that request again, shows the new plan, and goes on only if it has
 //! the saved digest. So a changed file can never apply anything but what is shown.
 
+use super::UnreadableSecrets;
 use std::path::Path;
 use std::time::Duration;
 
@@ -113,7 +114,7 @@ impl RemotePlan {
         let PlanRequest { desired, merge, selection, sync_policy, .. } = self.request.clone();
         let plain = Invocation::new(desired, Vec::new(), std::slice::from_ref(&self.title), &How::default());
         Invocation { is_merge: merge, selection, sync_policy, not_in_force: self.not_in_force.clone(), ..plain }
-            .resolved(session)
+            .resolved(UnreadableSecrets::Refused, session)
             .await
     }
 

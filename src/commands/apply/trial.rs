@@ -5,7 +5,7 @@ use std::time::Duration;
 use clap::Args;
 use seedbed_model::{Finding, Revision, suggest};
 use seedbed_plan::{Plan, TrialLosses};
-use seedbed_target::{TargetError, TrialRollback};
+use seedbed_target::{TargetError, TrialRollback, WaitEnd};
 
 use super::invocation::Invocation;
 use crate::session::{Session, failure};
@@ -54,7 +54,12 @@ pub async fn passed(revision: Revision, session: &Session) -> Result<(), Failure
     let (keys, mut seen) = ([Trial::key("")], Revision(revision.0.saturating_sub(1)));
     session.screen.say("Waiting until all objects are healthy. The cluster rolls back by itself, also after Ctrl-C.");
     loop {
-        session.target().wait(&keys, seen, POLL_LIMIT).await.map_err(failure)?;
+        tokio::select! {
+            waited = session.target().wait(&keys, seen, POLL_LIMIT) => drop(waited.map_err(failure)?),
+            () = session.waits.ended(WaitEnd::Superseded) => {
+                return Err(failure(TargetError::postponed("the apply waits for the verdict of its trial")));
+            }
+        }
         let reply = session.target().read(&keys).await.map_err(failure)?;
         if reply.revision < revision {
             continue;

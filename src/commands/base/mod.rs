@@ -20,7 +20,7 @@ use seedbed_manifest::sites::Site;
 use seedbed_manifest::{Dialect, Options};
 use seedbed_model::{ClusterState, Code, Desired, Finding, Key, Severity};
 use seedbed_target::TargetError;
-use seedbed_target_lxd::lost_roots;
+use seedbed_target_lxd::complete_against_base;
 use seedbed_target_lxd::product::apply_product_rules;
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
@@ -177,8 +177,10 @@ impl OpenedBase<'_> {
         let mut plan = loop {
             let comparison = BaseComparison { base: &base, desired: &desired, mode, sync_policy, is_for_lxd };
             let is_declared = |key: &Key| base.objects.contains_key(key) || desired.objects.contains_key(key);
-            let of_server = |plan: &Plan, state: &ClusterState| {
-                if is_for_lxd { lost_roots(plan, state, &is_declared) } else { Vec::new() }
+            let of_server = |plan: &mut Plan, state: &ClusterState| {
+                if is_for_lxd {
+                    complete_against_base(plan, state, &is_declared);
+                }
             };
             let errors = match comparison.checked_plan(&of_server) {
                 Ok(plan) => break plan,

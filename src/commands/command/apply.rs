@@ -11,7 +11,7 @@ use crate::apply::Done;
 use crate::apply::from_backups::{SiteRestore, SiteRestoreArgs};
 use crate::apply::read_files::read_files;
 use crate::apply::remote_plan::{self, RemotePlan};
-use crate::apply::{self, ApplySelection, How, Invocation, RollbackArgs, saved};
+use crate::apply::{self, ApplySelection, How, Invocation, RollbackArgs, UnreadableSecrets, saved};
 use crate::duration;
 use crate::session::{Session, failure};
 use crate::site::of_paths::NamedPaths;
@@ -113,6 +113,11 @@ pub async fn run(args: &ApplyArgs, session: &Session) -> Result<Exit, Failure> {
         Some(file) => Subject::Saved(file),
         None => Subject::New(Box::new(args.invocation(unsigned.as_ref(), session).await?)),
     };
+    if let Subject::New(invocation) = &subject
+        && let Some(source) = &invocation.sync_policy.source
+    {
+        server::check_no_controller(source, session).await?;
+    }
     resume(args.revision.is_some(), session).await?;
     let (mut plan, title) = match &subject {
         Subject::Saved(file) => (file.check(session).await?, file.title()),
@@ -268,7 +273,10 @@ impl ApplyArgs {
         let not_in_force = apply::not_in_force::findings(&input.loaded, session).await;
         let files = read_files(&input);
         let plain = Invocation::new(input.loaded.desired, input.sources, title, how).with_files(files);
-        Invocation { not_in_force, variables: input.reading.variables, ..plain }.of(&self.part).resolved(session).await
+        Invocation { not_in_force, variables: input.reading.variables, ..plain }
+            .of(&self.part)
+            .resolved(UnreadableSecrets::Refused, session)
+            .await
     }
 
     fn reason(&self) -> &str {

@@ -3,6 +3,7 @@
 
 mod expect;
 mod repairs;
+mod sites;
 mod write;
 
 use clap::Args;
@@ -12,7 +13,7 @@ use crate::site::of_paths::NamedPaths;
 use crate::site::{self, LocalSites, server};
 use crate::status_view::{DisplayTime, add_uncompared, say_uncompared};
 use expect::Expectations;
-use seedbed_api::{DriftReport, DriftRequest, DriftResolution, paths};
+use seedbed_api::{DriftItem, DriftReport, DriftRequest, DriftResolution, paths};
 use seedbed_model::{Key, ShellWords, suggest};
 use seedbed_target::{Capability, ServerDrift, UncomparedSecret};
 use seedbed_terminal::exit::Exit;
@@ -21,6 +22,8 @@ use seedbed_terminal::input::{Input, plural};
 use seedbed_terminal::layers::LayerArgs;
 use seedbed_terminal::screen::{Screen, Table};
 use write::{TargetLayer, WriteArgs};
+
+const COLUMNS: [&str; 6] = ["OBJECT", "FIELD", "DECLARED", "FOUND", "SINCE", "BY"];
 
 /// The arguments of `seedbed drift`.
 #[derive(Args, Debug)]
@@ -86,6 +89,10 @@ pub async fn run(args: &DriftArgs, session: &Session) -> Result<Exit, Failure> {
         Some(file) => Expectations::read(file)?,
         None => Expectations::default(),
     };
+    let names_nothing = args.paths.is_empty() && args.site.is_none() && args.source.is_none() && args.layers.is_empty();
+    if names_nothing && !args.write.write && site::fleet::is_meant(session) {
+        return sites::run(&expectations, session).await;
+    }
     let set = declared(args, session).await?;
     let desired = set.as_ref().map(|set| set.input.loaded.desired.clone());
     let request = DriftRequest { desired, source: args.source.clone() };
@@ -101,12 +108,16 @@ pub async fn run(args: &DriftArgs, session: &Session) -> Result<Exit, Failure> {
         summarize(&report, &uncompared_secrets, set.is_some(), session.screen);
     }
     messages.iter().for_each(|line| session.screen.say(line));
-    let lacks_secrets = uncompared_secrets.iter().any(|secret| secret.reason.can_be_corrected());
-    Ok(match (report.unexpected().next(), is_complete(&report) && !lacks_secrets) {
+    Ok(exit_of(&report, &uncompared_secrets))
+}
+
+fn exit_of(report: &DriftReport, uncompared: &[UncomparedSecret]) -> Exit {
+    let lacks_secrets = uncompared.iter().any(|secret| secret.reason.can_be_corrected());
+    match (report.unexpected().next(), is_complete(report) && !lacks_secrets) {
         (Some(_), _) => Exit::Changes,
         (None, false) => Exit::NotConverged,
         (None, true) => Exit::Done,
-    })
+    }
 }
 
 /// Whether everything was compared.
@@ -155,19 +166,19 @@ fn show(report: &DriftReport, uncompared: &[UncomparedSecret], screen: Screen) -
     if report.drift.is_empty() && !screen.format.is_for_programs() && screen.list.is_none() {
         return Ok(());
     }
-    let display_time = DisplayTime::here();
-    let mut table = Table::new(["OBJECT", "FIELD", "DECLARED", "FOUND", "SINCE", "BY"]);
-    for item in &report.drift {
-        let since = item.since.map(|since| display_time.when(since)).unwrap_or_default();
-        let by = match (&item.expected, &item.by) {
-            (Some(reason), _) => format!("expected: {reason}"),
-            (None, Some(by)) => by.chars().take(24).collect(),
-            (None, None) => String::new(),
-        };
-        let (declared, found) = (item.declared_text(), item.found_text());
-        table.push([item.key.to_string(), item.field.to_string(), declared, found, since, by]);
-    }
+    let mut table = Table::new(COLUMNS);
+    report.drift.iter().for_each(|item| table.push(row(item)));
     screen.write_table(&table, &value)
+}
+
+fn row(item: &DriftItem) -> [String; 6] {
+    let since = item.since.map(|since| DisplayTime::here().when(since)).unwrap_or_default();
+    let by = match (&item.expected, &item.by) {
+        (Some(reason), _) => format!("expected: {reason}"),
+        (None, Some(by)) => by.chars().take(24).collect(),
+        (None, None) => String::new(),
+    };
+    [item.key.to_string(), item.field.to_string(), item.declared_text(), item.found_text(), since, by]
 }
 
 /// Names what could not be compared.

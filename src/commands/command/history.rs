@@ -1,11 +1,13 @@
 //! `seedbed history`: lists past applies, and shows the changes of one.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use clap::{Args, Subcommand};
 use serde_json::json;
 
 use crate::session::{Session, failure};
 use crate::status_view::DisplayTime;
-use seedbed_model::{PriorAction, Revision, Timestamp, suggest};
+use seedbed_model::{PriorAction, Revision, Timestamp, is_sha256_hex, suggest};
 use seedbed_plan::AppliedChange;
 use seedbed_target::{HistoryEntry, SecretsInPlan};
 use seedbed_terminal::exit::Exit;
@@ -49,12 +51,16 @@ pub async fn run(args: &HistoryArgs, session: &Session) -> Result<Exit, Failure>
 
 async fn list(session: &Session) -> Result<(), Failure> {
     let applies = session.target().history().await.map_err(failure)?;
+    let mut names = BTreeMap::new();
+    for caller in applies.iter().map(|apply| &apply.by).collect::<BTreeSet<_>>() {
+        names.insert(caller, by(caller, session).await);
+    }
     let mut table = Table::new(["REVISION", "WHEN", "BY", "WHAT", "OBJECTS", "REASON"]);
     for apply in &applies {
         table.push([
             &apply.revision.to_string(),
             &when(apply),
-            &by(apply),
+            &names[&apply.by],
             &what(apply),
             &objects(apply),
             &apply.reason,
@@ -83,7 +89,7 @@ async fn show(revision: u64, shows_secrets: bool, session: &Session) -> Result<(
         screen.data.strong(&format!("Revision {revision}")),
         what(&apply),
         when(&apply),
-        by(&apply)
+        by(&apply.by, session).await
     );
     if !apply.reason.is_empty() {
         text.push_str(&format!("Reason: {}\n", apply.reason));
@@ -130,9 +136,13 @@ fn when(apply: &HistoryEntry) -> String {
     format!("{age} ago")
 }
 
-fn by(apply: &HistoryEntry) -> String {
+async fn by(caller: &str, session: &Session) -> String {
     // The start of a fingerprint is enough to recognise it.
-    if apply.by.len() == 64 { apply.by.chars().take(12).collect() } else { apply.by.clone() }
+    match (session.trusted_name(caller).await, is_sha256_hex(caller)) {
+        (Some(name), _) => format!("{name} ({caller:.12})"),
+        (None, true) => format!("{caller:.12}"),
+        (None, false) => caller.to_owned(),
+    }
 }
 
 fn what(apply: &HistoryEntry) -> String {

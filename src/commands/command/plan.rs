@@ -1,5 +1,6 @@
 //! `seedbed plan PATH…`: shows what an apply would change.
 
+mod shared_changes;
 mod sites;
 
 use std::path::{Path, PathBuf};
@@ -8,7 +9,7 @@ use std::time::Duration;
 use clap::Args;
 
 use crate::apply::read_files::read_files;
-use crate::apply::{self, markdown, remote_plan, saved};
+use crate::apply::{self, UnreadableSecrets, markdown, remote_plan, saved};
 use crate::base::BaseArgs;
 use crate::output::append;
 use crate::session::Session;
@@ -27,8 +28,8 @@ use seedbed_terminal::screen::{Format, Screen, Table};
 /// The arguments of `seedbed plan`.
 #[derive(Args, Debug)]
 pub struct PlanArgs {
-    /// Files, directories, or `-` for standard input; together they are one desired state
-    #[arg(required_unless_present_any = ["site", "base"], value_name = "PATH")]
+    /// Files, directories, or `-` for standard input; together they are one desired state. Without any, all sites
+    #[arg(value_name = "PATH")]
     paths: Vec<String>,
     /// Plan this site of .seedbed.yaml for its server; PATH is then the directory of that file, and may be left out
     #[arg(long, value_name = "NAME", conflicts_with_all = site::DECLARED_OPTIONS, conflicts_with_all = site::DECLARED_RULES,
@@ -240,7 +241,12 @@ async fn show(
         print((&plan, &invocation), args, session, summary)?;
         return Ok(exit_against_base(&plan));
     }
-    let invocation = invocation.resolved(session).await?;
+    let unreadable = if args.keep.is_requested() { UnreadableSecrets::Refused } else { UnreadableSecrets::Unknown };
+    let invocation = invocation.resolved(unreadable, session).await?;
+    if args.keep.is_requested() && !invocation.unread.is_empty() {
+        // It fails unless their objects are left out.
+        apply::whole(&invocation, session).await?;
+    }
     let (plan, file) = match (&args.keep.out, &args.keep.save) {
         (out, None) if out.is_none() || unsigned.is_some() => (apply::whole(&invocation, session).await?, None),
         (_, name) => saved::save(&invocation, name.as_deref(), args.keep.expires, session).await?,
@@ -254,12 +260,16 @@ async fn show(
         _ if args.keep.is_requested() => session.screen.say("Nothing to do: no plan was saved."),
         _ => {}
     }
+    Ok(exit_on_server(&plan, &invocation, session))
+}
+
+fn exit_on_server(plan: &Plan, invocation: &apply::Invocation, session: &Session) -> Exit {
     // Adopting an object changes only its owner.
-    let changes = plan.changes.iter().any(|change| change.action != Action::Adopt);
-    if changes {
-        return Ok(Exit::Changes);
+    if plan.changes.iter().any(|change| change.action != Action::Adopt) {
+        return Exit::Changes;
     }
-    Ok(if apply::not_in_force::waits_for_member(&plan, session) { Exit::NotConverged } else { Exit::Done })
+    let is_open = apply::not_in_force::waits_for_member(plan, session) || !invocation.unread_in(plan).is_empty();
+    if is_open { Exit::NotConverged } else { Exit::Done }
 }
 
 /// Prints a plan and sets its summary. Fails if the plan is refused.

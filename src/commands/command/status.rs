@@ -1,5 +1,7 @@
 //! `seedbed status`: shows the status of every object on every member.
 
+mod sites;
+
 use std::io::IsTerminal;
 use std::time::Duration;
 
@@ -24,7 +26,7 @@ use seedbed_terminal::screen::{Format, Screen};
 /// The arguments of `seedbed status`.
 #[derive(Args, Debug)]
 pub struct StatusArgs {
-    /// Objects, as in storage-pool/data; without any, all that manifests declare
+    /// Objects, as in storage-pool/data; without any, all that manifests declare, or in a repository of sites one row for each site
     #[arg(value_name = "KEY")]
     keys: Vec<Key>,
     /// Keep showing changes until Ctrl-C
@@ -63,6 +65,9 @@ struct FoundDrift {
 /// # Errors
 /// An error of the daemon.
 pub async fn run(args: &StatusArgs, session: &Session) -> Result<Exit, Failure> {
+    if args.keys.is_empty() && !args.watch && !args.problems && crate::site::fleet::is_meant(session) {
+        return sites::run(session).await;
+    }
     if let Some(notice) = session.client.cluster().await.ok().and_then(|cluster| cluster.removal) {
         session.screen.say(&session.screen.talk.warning(&format!("! {}", notice.replace('\n', "\n  "))));
     }
@@ -126,7 +131,8 @@ async fn only_problems(session: &Session) -> Result<Exit, Failure> {
     let states = states(&reply, &drift);
     view.rows.retain(|row| {
         let state = states.state(row);
-        row.has_problem() || matches!(state, RowState::Drifted | RowState::Source(_)) && !state.is_well()
+        row.has_problem()
+            || matches!(state, RowState::Drifted | RowState::LeftOver | RowState::Source(_)) && !state.is_well()
     });
     let copies = DataCopies::of(&reply.objects, session).await;
     let snapshot = Snapshot { view, states, total, drift, copies };

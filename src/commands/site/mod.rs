@@ -1,5 +1,6 @@
 //! `--site NAME`: finds `.seedbed.yaml`, and loads the set of a site for a command.
 
+pub mod fleet;
 mod merged;
 pub mod of_paths;
 pub mod server;

@@ -6,8 +6,9 @@ use hyper::Method;
 use serde_json::json;
 
 use crate::session::{Session, failure};
-use seedbed_kinds::source::{CLIENT_READER, READER, SourceLayers, SourceSpec};
+use seedbed_kinds::source::{CLIENT_READER, READER, Reason, SourceLayers, SourceSpec};
 use seedbed_manifest::sites::{SITES_FILE, Site};
+use seedbed_model::suggest;
 use seedbed_target::{Capability, SOURCES_PATH, source_path};
 use seedbed_terminal::exit::Exit;
 use seedbed_terminal::failure::Failure;
@@ -43,6 +44,26 @@ pub fn check_product(site: &Site, session: &Session) -> Result<(), Failure> {
 /// The settings of the source of a name.
 pub async fn stored_source(name: &str, session: &Session) -> Result<Option<SourceSpec>, Failure> {
     session.target().source_settings(name).await.map_err(failure)
+}
+
+/// Refuses an apply on behalf of a source whose controller is at work. Older files would undo its commits, past its gate.
+pub async fn check_no_controller(name: &str, session: &Session) -> Result<(), Failure> {
+    let Some(spec) = stored_source(name, session).await? else { return Ok(()) };
+    if session.can(Capability::StoresSources) && !spec.is_read_by_client() {
+        return Ok(());
+    }
+    let source = session.target().source(name).await.map_err(failure)?;
+    let now = session.target().time().await.map_err(failure)?;
+    if source.status.reason == Reason::ReaderLost || source.spec.suspension(now).is_some() {
+        return Ok(());
+    }
+    Err(Failure::new(Exit::Refused, format!("a controller ({}) follows the source {name}", source.status.reader))
+        .untouched("Nothing was changed.")
+        .hint("give the change to that controller, as a commit or in its directory")
+        .hint(format!(
+            "to apply these files by hand, suspend it first: {}",
+            suggest!("source suspend {} --for 1h", name)
+        )))
 }
 
 /// Whether a plan can name the site's source. An LXD or Incus needs no record of an owner.

@@ -151,6 +151,8 @@ fn paint_row_state(state: RowState, palette: Palette) -> String {
         RowState::Phase(_)
         | RowState::Verdict(ObjectVerdict::Progressing)
         | RowState::Source(SourceState::Reconciling) => palette.busy(word),
-        RowState::Verdict(_) | RowState::Drifted | RowState::Source(_) => palette.warning(word),
+        RowState::Verdict(_) | RowState::Drifted | RowState::Short(_) | RowState::LeftOver | RowState::Source(_) => {
+            palette.warning(word)
+        }
     }
 }

@@ -78,7 +78,7 @@ impl Reader {
     ) -> Result<CommittedSet, TargetError> {
         let RoundPolicy { mut sync_policy, mut postponed } = self.policy(&desired, rules).await?;
         sync_policy.is_whole = !set.is_edit && postponed.is_empty();
-        let reason = set.name();
+        let reason = set.reason();
         let trial = self.spec.rollback();
         let request =
             ApplyRequest { desired, merge: rules.merge, sync_policy, trial, reason, ..ApplyRequest::default() };

@@ -9,7 +9,7 @@ use super::wire::{self, CommitReport, ListedStatus, StatusList};
 use crate::secret::{Exec, Resolver, SecretFiles, SecretNames, fetch};
 use seedbed_client::{ExternalServer, ExternalServerError};
 use seedbed_kinds::source::SourceSpec;
-use seedbed_kinds::source::forge::{API_TOKEN, ForgeAddress, ForgeProduct, PRODUCT};
+use seedbed_kinds::source::forge::{API_TOKEN, ForgeAddress, ForgeProduct, LINK, PRODUCT};
 use seedbed_model::{Config, SecretReference};
 
 /// The time limit of one call.
@@ -82,6 +82,7 @@ impl Forge {
                 ("user-agent", "seedbed".to_owned()),
             ],
             settings: (self.route.settings)(),
+            link: self.spec.config.value(LINK).map(str::to_owned),
             address,
         })
     }
@@ -93,6 +94,7 @@ pub struct ForgeCalls {
     server: ExternalServer,
     headers: Vec<(&'static str, String)>,
     settings: Config,
+    link: Option<String>,
 }
 
 impl ForgeCalls {
@@ -132,7 +134,7 @@ impl ForgeCalls {
     }
 
     pub async fn post(&self, commit: &str, context: &str, report: &CommitReport) -> Result<(), ForgeError> {
-        let body = wire::post_body(self.product(), context, report);
+        let body = wire::post_body(self.product(), context, report, self.link.as_deref());
         self.call(&wire::post_path(&self.address, commit), Some(body)).await.map(drop)
     }
 }

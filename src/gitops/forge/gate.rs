@@ -1,12 +1,11 @@
 //! Promotion: chooses the newest commit that has the statuses which its source requires.
 
-use std::path::Path;
 use std::sync::Arc;
 
 use super::api::{Forge, ForgeCalls, ForgeError};
-use super::wire::{ListedStatus, SUCCESS, StatusList, latest};
-use crate::git::{self, BranchHistory, Checkout, GitAccess, GitError, GitRemote, HISTORY_DEPTH};
-use seedbed_kinds::source::forge::{ForgeProduct, RequiredStatus};
+use super::wire::{ListedStatus, ROLLED_BACK, SUCCESS, StatusList, latest};
+use crate::git::{self, BranchHistory, Checkout, GitError, GitOrigin, HISTORY_DEPTH};
+use seedbed_kinds::source::forge::{ForgeProduct, OWN_ACCOUNT, RequiredStatus};
 use seedbed_model::printable;
 
 /// The longest state of a forge that a message repeats.
@@ -43,12 +42,9 @@ pub enum GateNote {
 }
 
 /// Fetches the commit that a source is to apply: the newest, or with a gate the newest that passes, or else the last one.
-pub async fn fetch(
-    remote: &GitRemote,
-    access: GitAccess,
-    home: &Path,
-    gate: Option<CommitGate>,
-) -> Result<ChosenCommit, GitError> {
+pub async fn fetch(origin: &GitOrigin, gate: Option<CommitGate>) -> Result<ChosenCommit, GitError> {
+    let GitOrigin { remote, access, home } = origin;
+    let access = access.clone();
     let Some(gate) = gate else {
         let checkout = git::fetch_with(remote, access, home).await?;
         return Ok(ChosenCommit { checkout: Some(checkout), note: None });
@@ -88,8 +84,10 @@ impl CommitGate {
             return Ok(decision);
         }
         let calls = self.forge.open().await?;
+        let required = self.with_own_account(&calls).await?;
         for commit in history.later.iter().take(self.commits_max) {
-            let lacking = self.lacking(&calls, commit).await?;
+            let statuses = calls.list(StatusList::Statuses, commit).await?;
+            let lacking = lacking(&required, &statuses, &calls, commit).await?;
             if lacking.is_empty() {
                 decision.passed = Some(commit.clone());
                 break;
@@ -99,21 +97,40 @@ impl CommitGate {
                 text.push_str(&format!(", and only the last {HISTORY_DEPTH} commits can pass"));
             }
             decision.note.get_or_insert(GateNote::Waits(text));
+            // That rollback may have undone the commits before it too.
+            let mut found = required.iter().filter_map(|required| find(&statuses, required));
+            if found.any(|status| status.description == ROLLED_BACK) {
+                break;
+            }
         }
         Ok(decision)
     }
 
-    /// The required statuses that a commit lacks, each with its state.
-    async fn lacking(&self, calls: &ForgeCalls, commit: &str) -> Result<Vec<String>, ForgeError> {
-        let statuses = calls.list(StatusList::Statuses, commit).await?;
-        let is_absent = |required: &RequiredStatus| find(&statuses, required).is_none();
-        let check_runs = if calls.product() == ForgeProduct::Github && self.required.iter().any(is_absent) {
-            calls.list(StatusList::CheckRuns, commit).await?
-        } else {
-            Vec::new()
-        };
-        Ok(self.required.iter().filter_map(|required| shortfall(required, &statuses, &check_runs)).collect())
+    /// The required statuses, with the name of the token's account in place of [`OWN_ACCOUNT`].
+    async fn with_own_account(&self, calls: &ForgeCalls) -> Result<Vec<RequiredStatus>, ForgeError> {
+        let mut required = self.required.clone();
+        for author in required.iter_mut().filter_map(|it| it.author.as_mut()).filter(|author| *author == OWN_ACCOUNT) {
+            let unknown = || "the token may not read its own account, whose statuses the gate needs".to_owned();
+            *author = calls.account().await.ok_or_else(unknown)?;
+        }
+        Ok(required)
     }
+}
+
+/// The required statuses that a commit lacks, each with its state.
+async fn lacking(
+    required: &[RequiredStatus],
+    statuses: &[ListedStatus],
+    calls: &ForgeCalls,
+    commit: &str,
+) -> Result<Vec<String>, ForgeError> {
+    let is_absent = |required: &RequiredStatus| find(statuses, required).is_none();
+    let check_runs = if calls.product() == ForgeProduct::Github && required.iter().any(is_absent) {
+        calls.list(StatusList::CheckRuns, commit).await?
+    } else {
+        Vec::new()
+    };
+    Ok(required.iter().filter_map(|required| shortfall(required, statuses, &check_runs)).collect())
 }
 
 fn find<'a>(all: &'a [ListedStatus], required: &RequiredStatus) -> Option<&'a ListedStatus> {

@@ -9,7 +9,7 @@ use tokio::sync::Notify;
 use tokio::time::sleep;
 
 use super::api::{Forge, ForgeCalls, ForgeError};
-use super::wire::{CommitReport, ListedStatus, StatusList, is_change, latest};
+use super::wire::{CommitReport, CommitState, ListedStatus, StatusList, is_change, latest};
 use crate::retry::retry_delay;
 
 /// The most commits whose status waits. The oldest is dropped first.
@@ -92,6 +92,8 @@ impl CommitReporter {
         let calls = self.forge.open().await?;
         let mut status = match posted.take().filter(|posted| posted.commit == *commit) {
             Some(posted) => posted.status,
+            // A success must be withdrawn even if the earlier statuses cannot be read.
+            None if report.state == CommitState::Failure => self.own_status(&calls, commit).await.unwrap_or_default(),
             None => self.own_status(&calls, commit).await?,
         };
         if status.as_ref().is_none_or(|last| is_change(calls.product(), last, report)) {

@@ -36,6 +36,9 @@ impl CommitState {
 /// The only state that opens a gate. All forges have this word for it.
 pub const SUCCESS: &str = "success";
 
+/// The description of a commit that a person has rolled back. Gates know it by this text.
+pub const ROLLED_BACK: &str = "Was rolled back by a person";
+
 /// What a site says about a commit.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct CommitReport {
@@ -165,9 +168,13 @@ pub fn post_path(address: &ForgeAddress, commit: &str) -> String {
 }
 
 /// The JSON of that call.
-pub fn post_body(product: ForgeProduct, context: &str, report: &CommitReport) -> Value {
+pub fn post_body(product: ForgeProduct, context: &str, report: &CommitReport, link: Option<&str>) -> Value {
     let field = if product == ForgeProduct::Gitlab { "name" } else { "context" };
-    json!({ field: context, "state": report.state.word(product), "description": report.description })
+    let mut body = json!({ field: context, "state": report.state.word(product), "description": report.description });
+    if let Some(link) = link {
+        body["target_url"] = link.into();
+    }
+    body
 }
 
 /// Whether a report says anything that the last status of its site does not.

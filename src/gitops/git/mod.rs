@@ -9,6 +9,7 @@
 //! directory of the checked out commits is open to the daemon only.
 
 mod access;
+mod earlier;
 mod history;
 mod links;
 mod listing;
@@ -44,6 +45,17 @@ pub struct GitRemote {
     pub signers: String,
     /// The user that git runs as; `None` is the user of this process.
     pub user: Option<RunAs>,
+}
+
+/// A repository, with all that a fetch needs.
+#[derive(Clone)]
+pub struct GitOrigin {
+    /// Its address and its signers.
+    pub remote: GitRemote,
+    /// The credentials and the proxy.
+    pub access: GitAccess,
+    /// The directory of its copy: see [`fetch`].
+    pub home: PathBuf,
 }
 
 /// Whether git can fetch from an address without files of this machine, so that it may run as any user.
@@ -179,9 +191,11 @@ async fn take(repository: &Repository, commit: String, remote: &GitRemote, home:
     taken.map(|(checkout, _)| checkout)
 }
 
-/// The summary of a commit that was fetched into `home` by this user; `None` when git cannot read it.
-pub async fn summary(commit: &str, home: &Path, user: Option<RunAs>) -> Option<CommitSummary> {
-    Repository::of(home, user).summary(commit).await
+impl GitOrigin {
+    /// The summary of a commit that was fetched; `None` when git cannot read it.
+    pub async fn summary(&self, commit: &str) -> Option<CommitSummary> {
+        Repository::of(&self.home, self.remote.user).summary(commit).await
+    }
 }
 
 /// Verifies a commit and checks it out. Also returns its size in bytes if it was not checked out before.

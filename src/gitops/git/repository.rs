@@ -117,6 +117,22 @@ impl Repository {
         Ok(String::from_utf8_lossy(&listed).lines().map(str::to_owned).collect())
     }
 
+    /// The first parent of a commit, even if it was not fetched.
+    pub async fn first_parent(&self, commit: &str) -> Option<String> {
+        let text = self.git(&["cat-file", "commit", commit], LOCAL_LIMIT).run().await.ok()?;
+        Some(String::from_utf8_lossy(&text).lines().nth(1)?.strip_prefix("parent ")?.to_owned())
+    }
+
+    /// The first parents in a range that add or remove a line with one of the words, the oldest first.
+    pub async fn changing(&self, words: &[&str], range: &str) -> Result<Vec<String>, ProgramError> {
+        let pattern = format!("-G{}", words.join("|"));
+        let quiet = ["--no-patch", "--no-textconv", "--no-ext-diff", "--no-show-signature", "--format=%H"];
+        let args =
+            [&["log", "--first-parent", "-m", "--reverse", "--text"], &quiet[..], &[&pattern, range, "--"]].concat();
+        let listed = self.git(&args, LOCAL_LIMIT).run().await?;
+        Ok(String::from_utf8_lossy(&listed).lines().map(str::to_owned).collect())
+    }
+
     /// Returns once the repository has grown by more than [`FETCH_BYTES_MAX`].
     async fn overflow(&self) {
         let before = self.size().await;

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use super::super::program::RunAs;
-use super::{Checkout, GitError, GitRemote, fetch};
+use super::{Checkout, GitAccess, GitError, GitOrigin, GitRemote, fetch};
 
 struct Fixture {
     // Kept because dropping it removes the directory.
@@ -401,9 +401,10 @@ async fn a_summary_has_the_author_and_a_printable_first_line() {
     let url = format!("file://{}", fixture.repo().display());
     let remote = GitRemote { url, reference: String::new(), signers: String::new(), user: None };
     let commit = fetch(&remote, &fixture.home()).await.expect("fetched").commit;
-    let summary = super::summary(&commit, &fixture.home(), None).await.expect("a summary");
+    let origin = GitOrigin { remote, access: GitAccess::default(), home: fixture.home() };
+    let summary = origin.summary(&commit).await.expect("a summary");
     assert_eq!((summary.author.as_str(), summary.subject.chars().count()), ("Renée", 200));
     assert!(summary.subject.starts_with("Größe \\u{1b}[2Jx"), "{}", summary.subject);
     assert_eq!((summary.at.0 / 1000).to_string(), fixture.git(&["log", "-1", "--format=%ct"]));
-    assert_eq!(super::summary(&"0".repeat(40), &fixture.home(), None).await, None);
+    assert_eq!(origin.summary(&"0".repeat(40)).await, None);
 }

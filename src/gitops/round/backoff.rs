@@ -24,12 +24,14 @@ pub(super) struct ObjectAttempt {
     pub has_failed: bool,
     /// Whether the object is known to need another attempt.
     is_open: bool,
+    /// Whether something has happened that may have ended the cause of its failure.
+    is_due: bool,
 }
 
 impl ObjectAttempt {
     /// When the next attempt is allowed.
     pub fn next(&self) -> Instant {
-        self.ended + retry_delay(self.count, DELAY_MAX)
+        if self.is_due { self.ended } else { self.ended + retry_delay(self.count, DELAY_MAX) }
     }
 }
 
@@ -49,6 +51,18 @@ impl ObjectBackoff {
             attempt.has_failed &= is_planned;
             (is_planned && was_open) || now < attempt.ended + STEADY_TIME
         });
+        // An instance that has ended does not wait for its held-back change. All are tried, because one holds back the other.
+        let has_ended = |change: &PlannedChange| {
+            starts(&change.fields) && self.streak(change).is_some_and(|it| !starts(&it.change.1))
+        };
+        if changes.iter().any(has_ended) {
+            self.retry_failures();
+        }
+    }
+
+    /// Ends the backoff of all objects that have failed.
+    pub fn retry_failures(&mut self) {
+        self.0.values_mut().for_each(|attempt| attempt.is_due |= attempt.has_failed);
     }
 
     /// Records an attempt. After a failure, the next plan shows which of its changes were made.
@@ -56,7 +70,8 @@ impl ObjectBackoff {
         for change in changes {
             let count = self.streak(change).map_or(0, |attempt| attempt.count).saturating_add(1);
             let made = (change.action, change.fields.clone());
-            let attempt = ObjectAttempt { change: made, ended: now, count, has_failed, is_open: has_failed };
+            let attempt =
+                ObjectAttempt { change: made, ended: now, count, has_failed, is_open: has_failed, is_due: false };
             self.0.insert(change.key.clone(), attempt);
         }
     }

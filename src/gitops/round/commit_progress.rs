@@ -6,13 +6,13 @@ use std::time::Duration;
 
 use tokio::time::Instant;
 
-use crate::convergence::awaited_objects;
+use crate::convergence::view_of;
 use crate::forge::{CommitReport, CommitState};
 use seedbed_api::ObjectsReply;
 use seedbed_kinds::source::{Reason, ReasonDetail, SourceState, SourceStatus};
 use seedbed_manifest::codes;
-use seedbed_model::{Finding, Revision, millis};
-use seedbed_status::{StatusView, spoken};
+use seedbed_model::{Code, Finding, Revision, millis};
+use seedbed_status::spoken;
 
 /// Objects that wait this long for a member or a person fail their commit.
 const BLOCKED_MAX: Duration = Duration::from_secs(15);
@@ -21,6 +21,8 @@ const UNCONVERGED_MAX: Duration = Duration::from_secs(30 * 60);
 /// The shortest and the longest time between two readings of the objects.
 const READ_INTERVAL_MIN: Duration = Duration::from_millis(500);
 const READ_INTERVAL_MAX: Duration = Duration::from_secs(30);
+/// The same while a commit has its success.
+const READ_INTERVAL_AT_REST: Duration = Duration::from_secs(10);
 
 /// The description of a commit whose apply has no result yet.
 pub const BEING_APPLIED: &str = "Is being applied";
@@ -34,21 +36,27 @@ pub enum CommitStanding {
     Reported(CommitReport),
     /// It is in force, so its objects decide.
     InForce,
+    /// It is in force except for a part. Its objects can make it fail, and otherwise it has this report.
+    InPart(CommitReport),
 }
 
 impl CommitStanding {
     /// `left_out` is the note on a change of the set in force that is not made.
     pub fn of(commit: &str, status: &SourceStatus, left_out: Option<&Finding>) -> Self {
         let pending = |text: &str| Self::Reported(CommitReport::new(CommitState::Pending, text));
+        let in_part = |text: &str| Self::InPart(CommitReport::new(CommitState::Pending, text));
         match (status.state, status.reason) {
             (_, Reason::FetchFailed | Reason::Suspended | Reason::ReaderLost) => Self::Unknown,
             (SourceState::Stalled, _) => Self::Reported(CommitReport::new(CommitState::Failure, &failure_of(status))),
+            (_, Reason::ApplyFailed) if status.findings.iter().any(|finding| finding.code == Code::PartlyApplied) => {
+                Self::Reported(CommitReport::new(CommitState::Failure, &failure_of(status)))
+            }
             (SourceState::Suspended, _) => pending("Waits for a maintenance window"),
             (SourceState::Reconciling, _) => pending(BEING_APPLIED),
             (SourceState::Ready, _) if status.commit != commit => Self::Unknown,
             (SourceState::Ready, _) => match left_out {
-                Some(note) => pending(&format!("Is applied in part: {}", cause_of(note))),
-                None if !status.facts.unhealed.is_empty() => pending("Is applied, but has drift that is not repaired"),
+                Some(note) => in_part(&format!("Is applied in part: {}", cause_of(note))),
+                None if !status.facts.unhealed.is_empty() => in_part("Is applied, but has drift that is not repaired"),
                 None => Self::InForce,
             },
         }
@@ -100,18 +108,12 @@ impl ObjectsProgress {
         if reply.revision < applied || reply.outdated.is_some() {
             return Self::Unknown;
         }
-        let keys = awaited_objects(name, reply.objects.clone());
-        if keys.is_empty() {
-            return Self::Converged;
-        }
-        let view = StatusView::of(reply, &keys);
-        if view.is_converged() {
-            return Self::Converged;
-        }
+        let Some(view) = view_of(name, reply).filter(|view| !view.is_converged()) else { return Self::Converged };
         let Some(row) = view.rows.iter().find(|row| !row.is_converged) else { return Self::Unknown };
-        let first = match row.open().next() {
-            Some((member, cell)) => format!("{} on {member} ({})", row.key, cell.state.label()),
-            None => row.key.to_string(),
+        let first = match (row.shortfall, row.open().next()) {
+            (Some(shortfall), _) => format!("{} ({})", row.key, shortfall.word().to_lowercase()),
+            (None, Some((member, cell))) => format!("{} on {member} ({})", row.key, cell.state.label()),
+            (None, None) => row.key.to_string(),
         };
         Self::Open { first, is_blocked: view.is_blocked() }
     }
@@ -145,9 +147,19 @@ impl CommitProgress {
         self.last.as_ref().map(|report| report.state)
     }
 
-    /// Whether the objects have to be read now. Only a failure of the source ends a success.
+    /// Whether the objects have to be read now.
     pub fn needs_objects(&self, now: Instant) -> bool {
-        self.state() != Some(CommitState::Success) && self.stint.as_ref().is_none_or(|stint| stint.next_read <= now)
+        self.stint.as_ref().is_none_or(|stint| stint.next_read <= now)
+    }
+
+    /// The objects are known to have changed.
+    pub fn read_again(&mut self) {
+        self.stint.iter_mut().for_each(|stint| stint.next_read = stint.begun);
+    }
+
+    /// The time to success begins anew.
+    pub fn defer_success(&mut self) {
+        self.stint.iter_mut().for_each(|stint| stint.converged_since = None);
     }
 
     /// The commit is not known to be in force.
@@ -180,6 +192,7 @@ impl CommitProgress {
         now: Instant,
     ) -> Option<CommitReport> {
         self.stint.take_if(|stint| stint.applied != applied);
+        let is_at_rest = self.state() == Some(CommitState::Success) && objects == ObjectsProgress::Converged;
         let stint = self.stint.get_or_insert(Stint {
             applied,
             begun: now,
@@ -188,7 +201,14 @@ impl CommitProgress {
             open_since: None,
             blocked_since: None,
         });
-        stint.next_read = now + ((now - stint.begun) / 10).clamp(READ_INTERVAL_MIN, READ_INTERVAL_MAX);
+        let unsettled_for = now - stint.open_since.unwrap_or(stint.begun);
+        let is_newly_open = stint.open_since.is_none() && matches!(objects, ObjectsProgress::Open { .. });
+        let pause = match (is_at_rest, is_newly_open) {
+            (true, _) => READ_INTERVAL_AT_REST,
+            (false, true) => READ_INTERVAL_MIN,
+            (false, false) => (unsettled_for / 10).clamp(READ_INTERVAL_MIN, READ_INTERVAL_MAX),
+        };
+        stint.next_read = now + pause;
         let since = |earlier: Option<Instant>, holds: bool| holds.then(|| earlier.unwrap_or(now));
         let has_lasted = |since: Option<Instant>, time: Duration| since.is_some_and(|since| now - since >= time);
         stint.converged_since = since(stint.converged_since, objects == ObjectsProgress::Converged);
@@ -221,11 +241,11 @@ impl CommitProgress {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use seedbed_model::{Code, Place};
+    use seedbed_model::Place;
 
     fn state_of(standing: CommitStanding) -> String {
         match standing {
-            CommitStanding::Reported(report) => format!("{:?}", report.state),
+            CommitStanding::Reported(report) | CommitStanding::InPart(report) => format!("{:?}", report.state),
             other => format!("{other:?}"),
         }
     }
@@ -282,6 +302,8 @@ mod tests {
         assert_eq!(states(&[(0, 1, good), (59, 1, good), (60, 1, good)]), [Pending, Pending, Success]);
         assert_eq!(states(&[(0, 1, good), (60, 2, good), (120, 2, good)]), [Pending, Pending, Success]);
         assert_eq!(states(&[(0, 1, good), (30, 1, unknown), (60, 1, good)]), [Pending; 3]);
+        let degrading = [(0, 1, good), (60, 1, good), (70, 1, blocked), (85, 1, blocked)];
+        assert_eq!(states(&degrading), [Pending, Success, Success, Failure]);
         let recovering = [(0, 1, blocked), (15, 1, blocked), (20, 1, unknown), (30, 1, good), (90, 1, good)];
         assert_eq!(states(&recovering), [Pending, Failure, Failure, Pending, Success]);
     }

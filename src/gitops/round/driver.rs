@@ -8,7 +8,9 @@ use tokio::time::{Instant, MissedTickBehavior, interval, sleep_until};
 use super::feed::{FeedEvent, FeedWake, KnownSet, MissingSet, OfferedSet, SetFeed};
 use super::forge_link::ForgeLink;
 use super::host::{HostSignal, LoopEvent, LoopHost, LoopSettings, StoredRounds};
+use super::lookout::attend;
 use super::outcome::{is_about_set, limited, may_have_written, with_findings};
+use super::skipped::SkippedCommits;
 use super::source_set::SourceSet;
 use super::state::{RoundState, is_open};
 use super::take::{Round, RoundCause, RoundResult};
@@ -57,6 +59,21 @@ pub struct SyncLoop<H: LoopHost> {
     forge_remark: String,
     /// The last commit that has passed the gate, as it is stored.
     admitted: String,
+    /// A fetch that has ended during the last round.
+    early_wake: Option<FeedWake>,
+    /// The last set, if the target has refused it and may take it later.
+    refusal: Option<RefusedSet>,
+    /// The commits before the one with this hash that the loop has skipped.
+    skipped: Option<(String, SkippedCommits)>,
+    /// The commit in force, once reading it again can do no more.
+    recovered: String,
+}
+
+/// A set that is tried again at each interval.
+struct RefusedSet {
+    commit: String,
+    digest: Digest,
+    next_attempt: Instant,
 }
 
 /// What has ended a wait of the loop.
@@ -85,6 +102,10 @@ impl<H: LoopHost> SyncLoop<H> {
             forge: None,
             forge_remark: String::new(),
             admitted: String::new(),
+            early_wake: None,
+            refusal: None,
+            skipped: None,
+            recovered: String::new(),
             settings,
         }
     }
@@ -106,7 +127,21 @@ impl<H: LoopHost> SyncLoop<H> {
         self.forge_remark.clear();
         self.admitted.clone_from(&stored.admitted);
         self.tried.clone_from(&stored.tried);
-        self.feed = None;
+        (self.feed, self.early_wake, self.refusal, self.skipped) = (None, None, None, None);
+        self.recovered.clear();
+        self.forge = ForgeLink::open(&self.host, &self.settings);
+        // The reports end with the loop, so a controller that has lost its lease posts nothing.
+        let reporter = self.forge.as_ref().map(|forge| Arc::clone(&forge.reporter));
+        let Some(reporter) = reporter else { return self.follow_source(&stored).await };
+        tokio::select! {
+            biased;
+            () = self.follow_source(&stored) => {}
+            never = reporter.run() => match never {},
+        }
+    }
+
+    async fn follow_source(&mut self, stored: &StoredRounds) {
+        self.withdraw_undone();
         // Only a controller leaves this reason behind.
         if self.status.reason == Reason::ReaderLost {
             let message = "a member has taken it over from its controller";
@@ -121,8 +156,7 @@ impl<H: LoopHost> SyncLoop<H> {
         if !self.wait_while_suspended().await {
             return;
         }
-        let known = self.take_over(&stored);
-        self.forge = ForgeLink::open(&self.host, &self.settings);
+        let known = self.take_over(stored);
         let last = if self.admitted.is_empty() { &self.status.commit } else { &self.admitted };
         let gate = self.forge.as_ref().and_then(|forge| forge.gate(last));
         self.feed = Some(SetFeed::open(&self.host, &self.settings, known, gate).await);
@@ -130,14 +164,13 @@ impl<H: LoopHost> SyncLoop<H> {
             // The remark of an earlier loop is outdated.
             self.write(self.status.clone()).await;
         }
+        self.take_turns().await;
+    }
 
-        // The reports end with the loop, so a controller that has lost its lease posts nothing.
-        let reporter = self.forge.as_ref().map(|forge| Arc::clone(&forge.reporter));
-        let Some(reporter) = reporter else { return self.take_turns().await };
-        tokio::select! {
-            biased;
-            () = self.take_turns() => {}
-            never = reporter.run() => match never {},
+    /// The rollback may have come while no loop ran.
+    fn withdraw_undone(&mut self) {
+        if let Some(forge) = self.forge.as_mut().filter(|_| !self.status.undone_commit.is_empty()) {
+            forge.withdraw(&self.status.undone_commit);
         }
     }
 
@@ -162,10 +195,13 @@ impl<H: LoopHost> SyncLoop<H> {
             if self.host.requested() > self.status.handled {
                 feed.request_round();
             }
-            feed.prepare(&self.host);
+            if self.early_wake.is_none() {
+                feed.prepare(self.host.requested());
+            }
             let wake = tokio::select! {
                 biased;
                 signal = self.host.signal(self.rounds.due()) => LoopWake::Host(signal),
+                Some(wake) = async { self.early_wake.take() } => LoopWake::Feed(Some(Box::new(wake))),
                 wake = feed.wait() => LoopWake::Feed(wake.map(Box::new)),
                 _ = tick.tick() => LoopWake::Tick,
             };
@@ -175,6 +211,11 @@ impl<H: LoopHost> SyncLoop<H> {
                 LoopWake::Host(HostSignal::Push) => {
                     self.due = Some(RoundCause::Requested);
                     feed.request_newest();
+                }
+                LoopWake::Host(HostSignal::Health) => {
+                    self.rounds.retry_failures();
+                    self.forge.iter_mut().for_each(ForgeLink::read_again);
+                    self.check().await;
                 }
                 LoopWake::Host(HostSignal::Drift) | LoopWake::Tick => self.check().await,
                 LoopWake::Feed(Some(wake)) => self.follow(*wake).await,
@@ -226,6 +267,7 @@ impl<H: LoopHost> SyncLoop<H> {
         let Some(suspension) = self.settings.spec.suspension(now) else { return true };
         let status = SourceStatus { observed: self.settings.generation, ..self.status.clone() };
         self.write(suspended(status, &self.settings.name, suspension, now)).await;
+        self.withdraw_undone();
         let end = Instant::now() + Duration::from_millis(suspension.stored_end(now).since_ms(now));
         loop {
             tokio::select! {
@@ -272,9 +314,13 @@ impl<H: LoopHost> SyncLoop<H> {
     }
 
     async fn follow(&mut self, wake: FeedWake) {
-        let is_needed = self.due.is_some() || self.has_open_work();
+        let is_needed = self.due.is_some() || self.has_open_work() || self.is_refusal_due();
         let Some(feed) = &mut self.feed else { return };
+        let last_summary = feed.summary().cloned();
         let event = feed.read(wake, &self.host, is_needed).await;
+        if let Some(summary) = feed.summary().filter(|summary| Some(*summary) != last_summary.as_ref()) {
+            self.host.observe(LoopEvent::CommitRead(summary));
+        }
         let answered = feed.answered(self.host.requested());
         self.is_fetch_slow = false;
         self.awaits_first_read &= matches!(event, FeedEvent::Pending);
@@ -290,24 +336,91 @@ impl<H: LoopHost> SyncLoop<H> {
             FeedEvent::Unchanged(digest) => self.restore(digest.as_ref()).await,
             FeedEvent::Pending => {}
         }
+        self.recover_set().await;
     }
 
-    fn round(&mut self) -> Round<'_, H> {
+    fn is_refusal_due(&self) -> bool {
+        let is_due = self.refusal.as_ref().is_some_and(|refusal| refusal.next_attempt <= Instant::now());
+        is_due && self.status.reason == Reason::Refused
+    }
+
+    /// A loop that has begun with a commit that it cannot apply reads the one in force, for its repairs.
+    async fn recover_set(&mut self) {
+        let SourceStatus { commit, partial_commit, state, .. } = &self.status;
+        let commit = if partial_commit.is_empty() { commit } else { partial_commit }.clone();
+        let lacks_set = self.rounds.in_force().is_none_or(|set| set.declared.is_none());
+        let is_needed = *state == SourceState::Stalled && lacks_set && self.heals() && commit != self.recovered;
+        let is_free = self.early_wake.is_none() && !self.feed.as_ref().is_some_and(SetFeed::is_fetching);
+        let Some(origin) = self.host.origin().filter(|_| is_needed && is_free && !commit.is_empty()) else { return };
+        let Ok(origin) = origin().await else { return };
+        let (mut stamps, none) = (FileStamps::default(), SkippedCommits::default());
+        let round = Round { stamps: &mut stamps, ..self.round(&none) };
+        if !round.recover(&origin, &commit).await {
+            self.recovered = commit;
+            self.write(self.status.clone()).await;
+        }
+    }
+
+    /// What the loop has skipped before a commit. It is read once, however often that commit is tried.
+    async fn skipped_before(&mut self, commit: &str) -> Result<SkippedCommits, String> {
+        let is_next = !self.status.commit.is_empty() && self.status.commit != commit;
+        let is_open = self.settings.spec.closed_until(self.host.now()).is_none();
+        let Some(origin) = self.host.origin().filter(|_| is_next && is_open) else {
+            return Ok(SkippedCommits::default());
+        };
+        if let Some((_, skipped)) = self.skipped.as_ref().filter(|(before, _)| before == commit) {
+            return Ok(skipped.clone());
+        }
+        let origin = origin().await.map_err(|error| error.to_string())?;
+        let skipped = self.round(&SkippedCommits::default()).catch_up(&origin, commit).await?;
+        self.skipped = Some((commit.to_owned(), skipped.clone()));
+        Ok(skipped)
+    }
+
+    fn round<'a>(&'a mut self, skipped: &'a SkippedCommits) -> Round<'a, H> {
         let Self { host, settings, rounds, stamps, tried, status, .. } = self;
-        Round { host, settings, rounds, stamps, tried, before: status }
+        Round { host, settings, rounds, stamps, tried, before: status, summary: None, skipped }
+    }
+
+    /// Takes a set, and listens for the next one meanwhile.
+    async fn take(&mut self, offered: OfferedSet, skipped: &SkippedCommits, cause: RoundCause) -> RoundResult {
+        let Self { host, settings, rounds, stamps, tried, status, feed, early_wake, .. } = self;
+        let summary = feed.as_ref().and_then(SetFeed::summary).cloned();
+        let lookout = host.lookout();
+        let round = Round { host, settings, rounds, stamps, tried, before: status, summary: summary.as_ref(), skipped };
+        tokio::select! {
+            biased;
+            result = round.take(offered.files, &offered.commit, cause) => result,
+            never = attend(lookout, feed.as_mut(), early_wake) => match never {},
+        }
     }
 
     /// Runs the round of a set. `answered` is the newest request that it answers.
     async fn evaluate(&mut self, offered: OfferedSet, answered: u64) -> Verdict {
-        let OfferedSet { files, commit } = offered;
-        self.host.observe(LoopEvent::RoundBegun);
-        if let Some(forge) = &mut self.forge {
-            forge.begin(&commit);
-        }
+        let (commit, digest) = (offered.commit.clone(), offered.files.tree.digest.clone());
+        let skipped = match self.skipped_before(&commit).await {
+            Ok(skipped) => skipped,
+            Err(why) => {
+                self.rounds.superseded();
+                self.report_missing(MissingSet::new(SourceState::Reconciling, Reason::FetchFailed, why), answered)
+                    .await;
+                return Verdict::Later;
+            }
+        };
         self.check_inputs();
         let requested = if answered > self.status.handled { RoundCause::Requested } else { RoundCause::Routine };
         let cause = self.due.take().map_or(requested, |due| due.max(requested));
-        let RoundResult { verdict, status, is_healed } = self.round().take(files, &commit, cause).await;
+        let was_refused = self.refusal.take().is_some_and(|last| last.commit == commit && last.digest == digest);
+        self.host.observe(LoopEvent::RoundBegun { is_retry: was_refused && cause == RoundCause::Routine });
+        if let Some(forge) = &mut self.forge {
+            forge.begin(&commit);
+        }
+        let RoundResult { verdict, mut status, is_healed, may_pass_later } = self.take(offered, &skipped, cause).await;
+        if self.rounds.is_unfinished() {
+            status.partial_commit.clone_from(&commit);
+        }
+        let next_attempt = Instant::now() + self.settings.interval;
+        self.refusal = may_pass_later.then_some(RefusedSet { commit, digest, next_attempt });
 
         let mut status = limited(&self.status, status, self.host.now());
         status.handled = status.handled.max(answered);
@@ -373,7 +486,7 @@ impl<H: LoopHost> SyncLoop<H> {
         }
         let SourceStatus { state, reason, message, facts, findings, .. } = self.evaluated.clone();
         let now = self.host.now();
-        let findings = if is_about_set(reason) { findings } else { Vec::new() };
+        let findings = if is_about_set(&self.evaluated) { findings } else { Vec::new() };
         let status = SourceStatus { findings, observed: self.settings.generation, ..self.status.clone() };
         let status = limited(&self.status, SourceStatus { facts, ..status.state(state, reason, &message, now) }, now);
         self.host.observe(LoopEvent::DriftRemains);
@@ -403,6 +516,10 @@ impl<H: LoopHost> SyncLoop<H> {
         let is_unread = matches!(self.status.reason, Reason::FetchFailed | Reason::Unsettled | Reason::Unread);
         if self.plans_for_drift() || is_unread || is_fetch_slow || self.status.state == SourceState::Stalled {
             self.repair().await;
+        }
+        // A repository is evaluated again with its next fetch.
+        if self.is_refusal_due() && self.settings.spec.git.is_empty() {
+            return true;
         }
         if self.due.is_some() || self.is_on_trial() || self.plans_for_drift() || is_fetch_slow {
             // The feed retries by itself while it has no set.
@@ -460,7 +577,7 @@ impl<H: LoopHost> SyncLoop<H> {
         if self.is_on_trial() || is_paused || !self.host.has_drift() {
             return;
         }
-        let Some(status) = self.round().repair_in_force().await else { return };
+        let Some(status) = self.round(&SkippedCommits::default()).repair_in_force().await else { return };
         let status = limited(&self.status, status, self.host.now());
         self.evaluated = status.clone();
         self.write(status).await;

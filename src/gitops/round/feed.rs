@@ -3,7 +3,7 @@
 mod directory;
 mod repository;
 
-use super::host::{FetchedCommit, LoopHost, LoopSettings};
+use super::host::{LoopHost, LoopSettings};
 use crate::follower::FollowerEvent;
 use crate::forge::CommitGate;
 use crate::scan::ScanFailure;
@@ -11,7 +11,8 @@ use crate::site::{DefinitionFailure, SetFiles};
 use crate::tracker::TrackerCounters;
 use crate::tree::{Digest, RawSource};
 use directory::DirectoryFeed;
-use repository::RepositoryFeed;
+use repository::{FetchedCommit, RepositoryFeed};
+use seedbed_kinds::source::commits::CommitSummary;
 use seedbed_kinds::source::{Reason, ReasonDetail, SourceState};
 use seedbed_manifest::sites::SITES_FILE;
 use seedbed_model::Finding;
@@ -63,7 +64,7 @@ pub(super) struct MissingSet {
 }
 
 impl MissingSet {
-    fn new(state: SourceState, reason: Reason, message: String) -> Self {
+    pub fn new(state: SourceState, reason: Reason, message: String) -> Self {
         Self { state, reason, detail: None, message, findings: Vec::new(), file: None }
     }
 
@@ -106,18 +107,49 @@ impl SetFeed {
         known: Option<KnownSet>,
         gate: Option<CommitGate>,
     ) -> Self {
-        if settings.spec.git.is_empty() {
+        let Some(origin) = host.origin() else {
             let known = known.and_then(|known| known.digest);
             return Self::Directory(Box::new(DirectoryFeed::open(host.definition(None), settings, known).await));
-        }
+        };
         let known = known.map(|known| known.commit).unwrap_or_default();
-        Self::Repository(Box::new(RepositoryFeed::new(settings, known, gate)))
+        Self::Repository(Box::new(RepositoryFeed::new(origin, settings, known, gate)))
     }
 
-    /// Begins a fetch if one is due. Its result answers the requests up to the number that the host has now.
-    pub fn prepare(&mut self, host: &impl LoopHost) {
+    /// Begins a fetch if one is due. Its result answers the requests up to this number.
+    pub fn prepare(&mut self, requested: u64) {
         if let Self::Repository(feed) = self {
-            feed.begin_if_due(host);
+            feed.begin_if_due(requested);
+        }
+    }
+
+    /// During a round, waits for another set than its own. A repository returns the fetch that has found it. Cancel-safe.
+    pub async fn next_set(&mut self, requested: u64) -> Option<FeedWake> {
+        match self {
+            Self::Directory(feed) => {
+                feed.next_set().await;
+                None
+            }
+            Self::Repository(feed) => Some(FeedWake::Fetched(Box::new(feed.next_commit(requested).await))),
+        }
+    }
+
+    /// Lets [`Self::next_set`] look without waiting for the interval.
+    pub fn look_now(&mut self) {
+        if let Self::Repository(feed) = self {
+            feed.fetch_now();
+        }
+    }
+
+    /// Whether a fetch has begun, so that nothing else may use the copy of the repository.
+    pub fn is_fetching(&self) -> bool {
+        matches!(self, Self::Repository(feed) if feed.is_fetching())
+    }
+
+    /// That of the commit that was read last.
+    pub fn summary(&self) -> Option<&CommitSummary> {
+        match self {
+            Self::Directory(_) => None,
+            Self::Repository(feed) => feed.summary.as_ref(),
         }
     }
 

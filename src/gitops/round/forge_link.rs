@@ -7,7 +7,7 @@ use tokio::time::Instant;
 
 use super::commit_progress::{BEING_APPLIED, CommitProgress, CommitStanding, ObjectsProgress};
 use super::host::{LoopHost, LoopSettings};
-use crate::forge::{CommitGate, CommitReport, CommitReporter, CommitState, Forge};
+use crate::forge::{CommitGate, CommitReport, CommitReporter, CommitState, Forge, ROLLED_BACK};
 use crate::git::HISTORY_DEPTH;
 use seedbed_kinds::source::SourceStatus;
 use seedbed_kinds::source::forge::{self, RequiredStatus};
@@ -57,6 +57,16 @@ impl ForgeLink {
         }
     }
 
+    /// Takes the success from a commit that a person has rolled back.
+    pub fn withdraw(&mut self, commit: &str) {
+        self.reporter.report(commit, CommitReport::new(CommitState::Failure, ROLLED_BACK));
+    }
+
+    /// The health of an instance has changed.
+    pub fn read_again(&mut self) {
+        self.progress.iter_mut().for_each(CommitProgress::read_again);
+    }
+
     /// Reports on the commit that a status is about. `left_out` is the note on a change that is not made.
     pub async fn report(
         &mut self,
@@ -67,6 +77,11 @@ impl ForgeLink {
     ) {
         let report = match CommitStanding::of(commit, status, left_out) {
             CommitStanding::InForce => self.judge(host, commit, status).await,
+            CommitStanding::InPart(pending) => {
+                let judged = self.judge(host, commit, status).await;
+                self.progress_of(commit).defer_success();
+                judged.map(|report| if report.state == CommitState::Failure { report } else { pending })
+            }
             CommitStanding::Reported(report) => {
                 self.progress_of(commit).interrupt();
                 Some(report)

@@ -4,6 +4,7 @@
 
 use std::collections::BTreeMap;
 use std::path::Path;
+use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
@@ -13,8 +14,8 @@ use super::repair::RepairReport;
 use super::source_set::SourceSet;
 use super::state::RoundState;
 use crate::child_protocol::LoadedSet;
-use crate::forge::{ChosenCommit, CommitGate, ForgeRoute};
-use crate::git::GitError;
+use crate::forge::ForgeRoute;
+use crate::git::{GitError, GitOrigin};
 use crate::loader::{ParserFailure, SetRules};
 use crate::secret::Resolver;
 use crate::set::Recipe;
@@ -23,14 +24,15 @@ use crate::sops::SopsKeys;
 use crate::tree::{Digest, RawSource, Tree};
 use seedbed_api::ObjectsReply;
 use seedbed_kinds::records::trial::Trial;
+use seedbed_kinds::source::commits::CommitSummary;
 use seedbed_kinds::source::{SourceSpec, SourceStatus};
 use seedbed_manifest::included::FileStamps;
 use seedbed_model::{Desired, Finding, Generation, Key, Revision, Timestamp};
 use seedbed_plan::PlannedChange;
-use seedbed_target::{TargetError, TriedSet, Verdict};
+use seedbed_target::{TargetError, TriedSet, Verdict, WaitEnd};
 
-/// The result of a fetch.
-pub type FetchedCommit = Result<ChosenCommit, GitError>;
+/// Gives the way to the repository of a source. It reads the credentials anew each time, so that they can be replaced.
+pub type OriginOpener = Arc<dyn Fn() -> BoxFuture<'static, Result<GitOrigin, GitError>> + Send + Sync>;
 
 /// How a loop runs. It begins anew when they change.
 #[derive(Clone)]
@@ -129,6 +131,8 @@ pub enum HostSignal {
     Push,
     /// Objects may have drifted.
     Drift,
+    /// An instance has become healthy or unhealthy.
+    Health,
     /// The loop has to end.
     End,
 }
@@ -144,8 +148,15 @@ pub enum LoopEvent<'a> {
     },
     /// The set with this digest is back.
     Restored(&'a Digest),
+    /// A commit was fetched that is not the last one.
+    CommitRead(&'a CommitSummary),
     /// A round begins.
-    RoundBegun,
+    RoundBegun {
+        /// Whether it only tries a set again that the target has refused.
+        is_retry: bool,
+    },
+    /// The loop has read the commit in force, with this name, and repairs from it.
+    SetRecovered(&'a str),
     /// The set is valid, and has these warnings.
     Loaded(&'a [Finding]),
     /// The set is not given to the target, for the reason in the status.
@@ -187,10 +198,45 @@ pub enum LoopEvent<'a> {
     AtForge(&'a str),
 }
 
+/// The part of a host that listens while a round uses the rest.
+pub trait RoundLookout {
+    /// Ready as soon as the apply has begun a wait.
+    fn waiting(&mut self) -> impl Future<Output = ()>;
+
+    /// The next signal. The host still gets those about its orders afterwards. Cancel-safe.
+    fn signal(&mut self) -> impl Future<Output = HostSignal>;
+
+    /// See [`LoopHost::requested`].
+    fn requested(&self) -> u64;
+
+    /// Ends the waits of the apply.
+    fn end_waits(&self, cause: WaitEnd);
+}
+
+/// For a host whose applies never wait.
+impl RoundLookout for ! {
+    async fn waiting(&mut self) {}
+
+    async fn signal(&mut self) -> HostSignal {
+        *self
+    }
+
+    fn requested(&self) -> u64 {
+        *self
+    }
+
+    fn end_waits(&self, _: WaitEnd) {}
+}
+
 /// The surroundings of a loop.
 pub trait LoopHost {
     /// What it keeps with a set.
     type Details: Default;
+    /// What listens for it during a round.
+    type Lookout: RoundLookout;
+
+    /// The lookout for the next round; `None` if its applies never wait.
+    fn lookout(&self) -> Option<Self::Lookout>;
 
     /// The time of the target.
     fn now(&self) -> Timestamp;
@@ -204,8 +250,8 @@ pub trait LoopHost {
     /// What makes up the set: in the directories of this machine, or in a checkout.
     fn definition(&self, checkout: Option<&Path>) -> SetDefinition;
 
-    /// Fetches the commit that is to be applied, with [`fetch`](crate::forge::fetch).
-    fn fetch(&self, gate: Option<CommitGate>) -> BoxFuture<'static, FetchedCommit>;
+    /// The way to its repository; `None` for directories.
+    fn origin(&self) -> Option<OriginOpener>;
 
     /// The way to the forge of the repository.
     fn forge_route(&self) -> ForgeRoute;

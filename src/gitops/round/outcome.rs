@@ -43,8 +43,8 @@ pub(super) fn in_force(
     let count = |code: Code| accepted.notes.iter().filter(|note| note.code == code).count();
     let untried = trial.map_or(0, |trial| trial.untried.len());
     let mut message = format!("{name} is in force");
-    for (count, words) in [(count(Code::NotPruned), "not pruned"), (count(Code::Held), "held"), (untried, "not tried")]
-    {
+    let not_pruned = count(Code::NotPruned);
+    for (count, words) in [(not_pruned, "not pruned"), (count(Code::Held), "held"), (untried, "not tried")] {
         if count > 0 {
             message.push_str(&format!("; {count} {words}"));
         }
@@ -58,6 +58,8 @@ pub(super) fn in_force(
     SourceStatus {
         applied: accepted.revision.unwrap_or(status.applied),
         last_success: if is_again { status.last_success.or(Some(now)) } else { Some(now) },
+        partial_commit: String::new(),
+        undone_commit: String::new(),
         ..ready
     }
 }
@@ -86,9 +88,10 @@ pub fn limited(before: &SourceStatus, status: SourceStatus, now: Timestamp) -> S
     SourceStatus { state: SourceState::Stalled, since, message, ..status }.with_detail(ReasonDetail::Overdue)
 }
 
-/// Whether a status with this reason is about a set, and so has its findings.
-pub fn is_about_set(reason: Reason) -> bool {
-    matches!(reason, Reason::Applied | Reason::Invalid | Reason::Unread | Reason::Refused | Reason::ApplyFailed)
+/// Whether a status is about a set, and so has its findings.
+pub fn is_about_set(status: &SourceStatus) -> bool {
+    matches!(status.reason, Reason::Applied | Reason::Invalid | Reason::Unread | Reason::Refused | Reason::ApplyFailed)
+        || status.has_detail(ReasonDetail::AwaitsHealth)
 }
 
 /// Whether a round with this status may have changed the target, although its set is not in force.
@@ -145,6 +148,10 @@ pub fn with_findings(status: SourceStatus, mut findings: Vec<Finding>) -> Source
 /// The status after an error of the cluster.
 pub fn refused(status: SourceStatus, error: TargetError, now: Timestamp) -> (Verdict, SourceStatus) {
     let verdict = error.verdict();
+    if error.is_postponed() {
+        let status = status.state(SourceState::Reconciling, Reason::Progressing, &error.message, now);
+        return (verdict, with_findings(status.with_detail(ReasonDetail::AwaitsHealth), Vec::new()));
+    }
     let (state, reason) = match verdict {
         Verdict::Bad => (SourceState::Stalled, Reason::Refused),
         Verdict::Good | Verdict::Later => (SourceState::Reconciling, Reason::ApplyFailed),

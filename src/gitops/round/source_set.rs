@@ -7,7 +7,7 @@ use std::sync::Arc;
 use crate::loader::SetRules;
 use crate::tree::Digest;
 use seedbed_kinds::source::SourceStatus;
-use seedbed_kinds::source::commits::commit_name;
+use seedbed_kinds::source::commits::{CommitSummary, commit_name, is_reason_of};
 use seedbed_model::{CollectMap as _, Declared, Desired, Finding, Key};
 
 /// A set of a source. `D` is what the host of the loop keeps with it.
@@ -19,6 +19,8 @@ pub struct SourceSet<D> {
     pub(super) manifests: Option<Digest>,
     /// Empty for a directory.
     pub commit: String,
+    /// The author and the subject of that commit, if git has told them.
+    pub(super) summary: Option<CommitSummary>,
     /// `None` if an earlier loop has applied the set, or nothing is healed.
     pub(super) declared: Option<Declarations>,
     /// How it is applied.
@@ -81,12 +83,18 @@ impl<D: Default> SourceSet<D> {
 
     /// Whether this or an earlier release gives it this name.
     pub(super) fn has_name(&self, name: &str) -> bool {
-        name == self.name() || self.manifests.as_ref().is_some_and(|digest| name == set_name(digest, &self.commit))
+        is_reason_of(name, &self.name())
+            || self.manifests.as_ref().is_some_and(|digest| name == set_name(digest, &self.commit))
     }
 
     /// Its name in a status and in the history.
     pub fn name(&self) -> String {
         Digest::read(&self.digest).map_or("the last applied set".to_owned(), |digest| set_name(&digest, &self.commit))
+    }
+
+    /// The reason of its apply: its name, with the author and the subject of its commit.
+    pub fn reason(&self) -> String {
+        self.summary.as_ref().map_or_else(|| self.name(), CommitSummary::reason)
     }
 
     /// Its commit, or else its short digest.

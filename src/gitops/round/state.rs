@@ -13,7 +13,7 @@ use tokio::time::Instant;
 use super::backoff::{DELAY_MAX, ObjectBackoff};
 use crate::retry::retry_delay;
 use seedbed_kinds::directives;
-use seedbed_model::{Code, CollectMap as _, Finding, FindingDetail, Key, Severity};
+use seedbed_model::{Code, CollectMap as _, Finding, Key, Severity};
 use seedbed_model::{Declared, Desired};
 use seedbed_plan::{Action, Impact, Plan, PlannedChange};
 use seedbed_target::{TargetError, TargetErrorKind, Verdict};
@@ -32,8 +32,7 @@ pub fn is_open(findings: &[Finding]) -> bool {
 fn leaves_change_out(note: &Finding) -> bool {
     let is_unlisted_kind = note.code == Code::OtherVersion && note.severity == Severity::Warning;
     let is_not_pruned = note.code == Code::NotPruned && note.severity == Severity::Note;
-    let may_be_held = is_not_pruned && note.detail != Some(FindingDetail::NotHeld);
-    is_unlisted_kind || may_be_held || note.code == Code::NotInForce || Code::is_any(&note.code, &DEFERRING)
+    is_unlisted_kind || is_not_pruned || note.code == Code::NotInForce || Code::is_any(&note.code, &DEFERRING)
 }
 
 /// Whether the keys of a change interrupt a service.
@@ -88,6 +87,8 @@ pub struct RoundState<S> {
     open: Vec<Finding>,
     /// The first note on a change of that set which is not made.
     left_out: Option<Finding>,
+    /// The notes of its apply on the objects that stay because the source does not prune. No repair looks for those.
+    leftovers: Vec<Finding>,
     objects: ObjectBackoff,
     /// The repairs in a row that have failed as a whole.
     failures: u32,
@@ -106,6 +107,7 @@ impl<S> RoundState<S> {
             is_partial: false,
             open,
             left_out: None,
+            leftovers: Vec::new(),
             objects,
             failures: 0,
             interval,
@@ -126,6 +128,16 @@ impl<S> RoundState<S> {
     /// Why a declared change of the set in force is not made.
     pub(super) fn left_out(&self) -> Option<&Finding> {
         self.left_out.as_ref()
+    }
+
+    /// The notes on the objects that have left the set in force, and stay because its source does not prune.
+    pub(super) fn leftovers(&self) -> &[Finding] {
+        &self.leftovers
+    }
+
+    /// Lets the next repair try the objects that have failed, whatever their backoff.
+    pub(super) fn retry_failures(&mut self) {
+        self.objects.retry_failures();
     }
 
     /// Whether the set in force is the newest.
@@ -187,6 +199,8 @@ impl<S> RoundState<S> {
         }
         (self.in_force, self.is_partial, self.objects) = (Some(set), outcome.is_err(), ObjectBackoff::default());
         self.remember(outcome.unwrap_or_default());
+        self.leftovers =
+            outcome.unwrap_or_default().iter().filter(|note| note.code == Code::LeftOver).cloned().collect();
         if self.is_partial {
             self.objects.record(changes, true, now);
         }

@@ -9,6 +9,7 @@ use super::host::{HostObjection, LoopEvent, LoopHost, LoopSettings, ParsedSet, R
 use super::outcome::{self, AcceptedSet, refused, with_findings};
 use super::ready_set::{ReadySet, prepare};
 use super::repair::RepairReport;
+use super::skipped::SkippedCommits;
 use super::source_set::{Declarations, SourceSet, set_name};
 use super::state::{RoundState, Withheld};
 use crate::loader::{SetRules, Unfit};
@@ -16,11 +17,12 @@ use crate::secret::resolve_with;
 use crate::site::SetFiles;
 use crate::tree::Digest;
 use seedbed_kinds::records::trial::Trial;
+use seedbed_kinds::source::commits::{CommitSummary, is_reason_of};
 use seedbed_kinds::source::{Reason, SourceState, SourceStatus};
 use seedbed_manifest::included::FileStamps;
 use seedbed_model::{Code, Desired, Finding, Heal, plural};
 use seedbed_status::rfc3339;
-use seedbed_target::{TargetError, TriedSet, Verdict};
+use seedbed_target::{TargetError, TargetErrorKind, TriedSet, Verdict};
 
 /// Why a round runs. A later cause includes the earlier one.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -40,6 +42,10 @@ pub(super) struct Round<'a, H: LoopHost> {
     pub tried: &'a mut Option<TriedSet>,
     /// The status before the round.
     pub before: &'a SourceStatus,
+    /// That of the commit that was read last.
+    pub summary: Option<&'a CommitSummary>,
+    /// The commits between the one in force and that of the round.
+    pub skipped: &'a SkippedCommits,
 }
 
 /// How a round has ended.
@@ -48,6 +54,8 @@ pub(super) struct RoundResult {
     pub status: SourceStatus,
     /// Whether no drift is left that a later round could repair.
     pub is_healed: bool,
+    /// Whether the target has refused the set for what it holds now, so that the same set may pass later.
+    pub may_pass_later: bool,
 }
 
 /// A set that may be applied now.
@@ -100,7 +108,7 @@ impl SetRejection {
 
 impl RoundResult {
     fn unhealed(verdict: Verdict, status: SourceStatus) -> Self {
-        Self { verdict, status, is_healed: false }
+        Self { verdict, status, is_healed: false, may_pass_later: false }
     }
 }
 
@@ -173,7 +181,8 @@ impl<H: LoopHost> Round<'_, H> {
         let ParsedSet { mut set, is_part, details } =
             parsed.map_err(|failure| unfit(Unfit::Unread(Box::new(failure))))?;
         set.findings.splice(0..0, of_definition);
-        let declared = loader.complete(set, digest, self.stamps).await.map_err(unfit)?;
+        let mut declared = loader.complete(set, digest, self.stamps).await.map_err(unfit)?;
+        self.skipped.add_renames(&mut declared.desired);
         let is_in_force = settled.is_some_and(|set| set.is([&declared.digest, &manifests], commit));
         if !is_in_force {
             loader.check_closed(self.stamps).await.map_err(unfit)?;
@@ -202,6 +211,7 @@ impl<H: LoopHost> Round<'_, H> {
             digest: digest.to_string(),
             manifests: Some(manifests),
             commit: commit.to_owned(),
+            summary: self.summary.filter(|summary| summary.hash == commit).cloned(),
             declared: self.for_repairs(declared, &desired, is_part, &top),
             rules: loader.rules,
             findings,
@@ -209,6 +219,11 @@ impl<H: LoopHost> Round<'_, H> {
             details,
         };
         Ok(PreparedSet { desired, secret_digest, is_in_force, set })
+    }
+
+    /// The set of files that were applied before; `None` if they could not be applied now.
+    pub(super) async fn prepare_for_repairs(&mut self, files: SetFiles, commit: &str) -> Option<SourceSet<H::Details>> {
+        self.prepare(files, commit, false).await.ok().map(|prepared| prepared.set)
     }
 
     /// A repair has no trial, so a source with trials repairs with the secrets that it has tried.
@@ -255,10 +270,11 @@ impl<H: LoopHost> Round<'_, H> {
         };
 
         let trial = self.host.trial().map(|trial| outcome::without_late_rollback(trial, trial_before.as_ref()));
-        let own_trial = trial.as_ref().filter(|trial| trial.reason == name);
+        let own_trial = trial.as_ref().filter(|trial| is_reason_of(&trial.reason, &name));
         if let Some(own) = own_trial.filter(|_| accepted.revision.is_some() && !is_repair) {
             *self.tried = Some(tried_set(own, &secret_digest));
         }
+        findings.splice(0..0, self.rounds.leftovers().iter().filter(|_| is_repair).cloned());
         findings.splice(0..0, accepted.notes.iter().cloned());
         findings.splice(0..0, own_trial.into_iter().flat_map(Trial::warnings));
         if let Some(status) = trial.as_ref().and_then(|trial| outcome::on_trial(trial, &name, self.status(), now)) {
@@ -266,7 +282,10 @@ impl<H: LoopHost> Round<'_, H> {
         }
         let in_force = SourceStatus { applied: in_force.applied.max(self.host.passed_revision()), ..in_force };
         let status = outcome::in_force(&name, in_force, &accepted, own_trial, now);
-        RoundResult { verdict: Verdict::Good, status: with_findings(status, findings), is_healed: accepted.is_healed() }
+        RoundResult {
+            is_healed: accepted.is_healed(),
+            ..RoundResult::unhealed(Verdict::Good, with_findings(status, findings))
+        }
     }
 
     /// The result after an error of the target, which may be the verdict of a trial.
@@ -286,8 +305,9 @@ impl<H: LoopHost> Round<'_, H> {
             let status = self.status().state(SourceState::Stalled, Reason::Invalid, &message, now);
             return RoundResult::unhealed(Verdict::Bad, with_findings(status, error.findings));
         }
+        let is_refused = matches!(error.kind, TargetErrorKind::Refused(_));
         let (verdict, status) = refused(self.status(), error, now);
-        RoundResult::unhealed(verdict, status)
+        RoundResult { may_pass_later: is_refused && verdict == Verdict::Bad, ..RoundResult::unhealed(verdict, status) }
     }
 
     async fn apply(&mut self, desired: Desired, mut set: SourceSet<H::Details>) -> Result<AcceptedSet, TargetError> {
@@ -321,7 +341,7 @@ impl<H: LoopHost> Round<'_, H> {
         desired: Desired,
         set: SourceSet<H::Details>,
     ) -> Result<AcceptedSet, TargetError> {
-        let order = self.order(&set, set.name(), desired, &[]);
+        let order = self.order(&set, set.reason(), desired, &[]);
         self.rounds.reloaded(set);
         accepted(self.host.repair(order, self.rounds).await?)
     }
@@ -346,8 +366,7 @@ impl<H: LoopHost> Round<'_, H> {
     /// Repairs from the set that the loop has kept. Returns the new status, if the present one is about that set.
     pub async fn repair_in_force(mut self) -> Option<SourceStatus> {
         let was_newest = self.rounds.is_newest();
-        let is_reported =
-            !self.settings.abilities.tracks_drift && was_newest && outcome::is_about_set(self.before.reason);
+        let is_reported = !self.settings.abilities.tracks_drift && was_newest && outcome::is_about_set(self.before);
         if !is_reported {
             self.rounds.superseded();
         }
@@ -379,7 +398,10 @@ impl<H: LoopHost> Round<'_, H> {
         let set = self.rounds.settled().filter(|_| accepted.withheld.values().all(|why| *why != Withheld::Failed))?;
         let in_force = SourceStatus { digest: set.digest.clone(), commit: set.commit.clone(), ..self.status() };
         let status = outcome::in_force(&set.name(), in_force, &accepted, None, now);
-        Some(with_findings(status, accepted.notes.iter().chain(&set.findings).cloned().collect()))
+        Some(with_findings(
+            status,
+            accepted.notes.iter().chain(self.rounds.leftovers()).chain(&set.findings).cloned().collect(),
+        ))
     }
 
     /// `None` when no declarations are known.
@@ -406,7 +428,7 @@ impl<H: LoopHost> Round<'_, H> {
             },
         };
         let completes_apply = is_newest && self.rounds.is_unfinished();
-        let reason = if completes_apply { set.name() } else { format!("repair from {}", set.name()) };
+        let reason = if completes_apply { set.reason() } else { format!("repair from {}", set.name()) };
         let order = self.order(set, reason, desired, &unresolved);
         Some(self.host.repair(order, self.rounds).await.and_then(accepted))
     }

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 use tokio::time::Instant;
 
 use super::{RoundState, Withheld, retry_delay};
-use seedbed_model::{Code, Finding, FindingDetail, Key, Severity};
+use seedbed_model::{Code, Finding, Key, Leftover, LeftoverCause};
 use seedbed_plan::{Plan, PlannedChange, Summary};
 use seedbed_target::TargetErrorKind::{PartlyDone, Refused, Stale, TrialFailed, Unavailable};
 use seedbed_target::{Outage, RefusalKind, TargetError};
@@ -130,11 +130,22 @@ fn a_repair_prunes_only_what_the_apply_of_the_newest_set_has_kept() {
 }
 
 #[test]
-fn a_prune_that_is_held_back_for_an_unknown_cause_is_no_success() {
-    let unexplained = Finding { severity: Severity::Note, ..Code::NotPruned.warning("profile/old stays") };
-    let not_held = Finding { detail: Some(FindingDetail::NotHeld), ..unexplained.clone() };
-    assert_eq!(Rounds::new(std::slice::from_ref(&unexplained)).state.left_out(), Some(&unexplained));
-    assert_eq!(Rounds::new(&[not_held]).state.left_out(), None);
+fn a_prune_that_is_held_back_is_no_success() {
+    let note = |cause| Leftover { key: Key::new("profile", "old"), cause }.note("");
+    assert_eq!(Rounds::new(&[note(LeftoverCause::HeldBack)]).state.left_out(), Some(&note(LeftoverCause::HeldBack)));
+    assert_eq!(Rounds::new(&[note(LeftoverCause::NoPruning)]).state.left_out(), None);
+}
+
+#[test]
+fn a_verdict_on_health_or_the_end_of_an_instance_ends_the_backoff_of_failures() {
+    let held_back = change("instance/web", "update", json!({"fields": [{"path": "description", "after": "new"}]}));
+    let mut rounds = Rounds::new(&[]);
+    rounds.state.applied("new", &[create(), held_back.clone()], Err(&failure()), rounds.now);
+    assert_eq!(rounds.repair(&[create(), held_back.clone()], &[]), [Withheld::Failed, Withheld::Failed]);
+    rounds.state.retry_failures();
+    assert_eq!(rounds.repair(&[create(), held_back], &[]), []);
+    assert_eq!(rounds.repair(&[create(), start()], &[]), []);
+    assert_eq!(rounds.repair(&[create(), start()], &[]), [Withheld::Failed, Withheld::Failed]);
 }
 
 #[test]

@@ -26,6 +26,9 @@ pub struct StartOptions {
     pub raw_seccomp: String,
     /// Users and groups of the machine that it has beside its own range.
     pub raw_idmap: IdMap,
+    /// What stands for the subnets and the fixed addresses that it leases; empty until an apply changes those.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub leases: String,
 }
 
 impl StartOptions {
@@ -38,6 +41,7 @@ impl StartOptions {
             ("raw.idmap", self.raw_idmap != started.raw_idmap),
             ("raw.lxc", self.raw_lxc != started.raw_lxc),
             ("raw.apparmor", self.raw_apparmor != started.raw_apparmor),
+            ("its new address", self.leases != started.leases),
             ("raw.seccomp", self.raw_seccomp != started.raw_seccomp),
         ];
         parts.into_iter().filter(|(_, differs)| *differs).map(|(name, _)| name).collect()

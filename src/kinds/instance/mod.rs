@@ -89,7 +89,7 @@ pub use evacuation::{EvacuationPolicy, switches_over};
 pub use expand::{Expanded, expand, expand_with};
 pub use image_keys::{keys_of_image, rebuilt_config};
 pub use names::dns_name;
-pub use networking::leases::{concerns_lease, outdates_lease};
+pub use networking::leases::{LeaseDigests, concerns_lease, outdates_lease};
 pub use oci::OciImage;
 pub use power::{LAST_POWER, PowerState, StopRequest, with_power};
 pub use readiness::addressed_interfaces;
@@ -171,6 +171,10 @@ pub struct InstanceSpec {
     #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
     #[schemars(skip)]
     pub undone_files: UndoneFiles,
+    /// See [`LeaseDigests`].
+    #[serde(default, skip_serializing_if = "LeaseDigests::is_empty")]
+    #[schemars(skip)]
+    pub leases: LeaseDigests,
     /// The state of its files.
     #[serde(flatten)]
     #[schemars(skip)]
@@ -255,7 +259,7 @@ impl Resource for Instance {
         ],
         resolved_fields: &["image"],
         moves: false,
-        of_data: &[UNDONE_FILES, RootVolume::FIELD],
+        of_data: &[UNDONE_FILES, RootVolume::FIELD, LeaseDigests::FIELD],
         routes: Routes::Own,
         ..Handling::USUAL
     };

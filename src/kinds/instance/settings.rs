@@ -34,7 +34,7 @@ pub fn settings(
     let priority = all.config.value("boot.stop.priority").and_then(|text| text.parse().ok()).unwrap_or(0);
     let halt = HaltPolicy { priority, timeout_s: shutdown_timeout_s(&all.config) };
     let has_guest_api = !is_off(&all.config, "security.devlxd") && !is_off(&all.config, "security.guestapi");
-    let start = start_options(&all.config);
+    let start = start_options(&all.config, local.spec.leases.mark());
     let nodes =
         all.devices.iter().filter_map(|(name, device)| Some((name.clone(), device_node(device)?))).collect_map();
     let queries =
@@ -65,7 +65,7 @@ fn swap_bytes(config: &Config) -> Option<u64> {
     if is_off(config, KEY) { Some(0) } else { config.value(KEY).filter(|_| !is_on(config, KEY)).and_then(read_size) }
 }
 
-fn start_options(config: &Config) -> StartOptions {
+fn start_options(config: &Config, leases: String) -> StartOptions {
     let text = |key: &str| config.value(key).unwrap_or_default();
     let below = |prefix: &str| {
         let set = config.iter().filter(|(_, value)| !value.is_empty());
@@ -76,6 +76,7 @@ fn start_options(config: &Config) -> StartOptions {
         kernel_modules: modules.map(str::to_owned).collect(),
         process_limits: below("limits.kernel."),
         sysctls: below("linux.sysctl."),
+        leases,
         raw_lxc: text("raw.lxc").to_owned(),
         raw_apparmor: text("raw.apparmor").to_owned(),
         raw_seccomp: text("raw.seccomp").to_owned(),

@@ -38,6 +38,7 @@ impl InstanceSpec {
             data: DataState::default(),
             follow_up: None,
             undone_files: Default::default(),
+            leases: Default::default(),
             ..self.clone()
         }
     }
@@ -64,6 +65,7 @@ impl InstanceSpec {
             root_volume: self.root_volume.clone(),
             follow_up: self.follow_up.clone(),
             undone_files: self.undone_files.clone(),
+            leases: self.leases.clone(),
             unknown: self.unknown.clone(),
             ..snapshot.instance.clone()
         }

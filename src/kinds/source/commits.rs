@@ -4,6 +4,7 @@
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 
+use crate::records::history::REASON_CHARS_MAX;
 use seedbed_model::{Spec, Timestamp};
 
 const FIELD: &str = "commits";
@@ -27,7 +28,18 @@ pub struct CommitSummary {
     pub at: Timestamp,
 }
 
+/// Whether the reason of an apply is about the set with this name.
+pub fn is_reason_of(reason: &str, name: &str) -> bool {
+    reason.strip_prefix(name).is_some_and(|rest| rest.is_empty() || rest.starts_with(' '))
+}
+
 impl CommitSummary {
+    /// The reason of its apply, for the history: `commit 0123456789ab by Ann: Add the shop`.
+    pub fn reason(&self) -> String {
+        let whole = format!("{} by {}: {}", commit_name(&self.hash), self.author, self.subject);
+        whole.chars().take(REASON_CHARS_MAX).collect::<String>().trim_end().to_owned()
+    }
+
     /// The summaries in a status record, the one that was read last at the end.
     pub fn stored(record: &Spec) -> Vec<Self> {
         record.0.get(FIELD).and_then(|commits| Vec::deserialize(commits).ok()).unwrap_or_default()

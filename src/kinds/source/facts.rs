@@ -42,6 +42,8 @@ pub enum ReasonDetail {
     RolledBack,
     /// Of `Progressing`: no commit has passed the gate yet.
     AwaitsGate,
+    /// Of `Progressing`: the set is applied in part, and the rest follows when an instance is healthy.
+    AwaitsHealth,
     /// Of a failure that is retried: it has lasted so long that the source counts as stalled.
     Overdue,
 }

@@ -24,7 +24,12 @@ pub const AFTER: &str = "status.after";
 /// The statuses that a commit needs before it is applied: `CONTEXT` or `CONTEXT@AUTHOR`, separated by commas.
 pub const REQUIRES: &str = "status.requires";
 
-const ALL: [&str; 7] = [PRODUCT, API, API_AUTHORITIES, API_TOKEN, CONTEXT, AFTER, REQUIRES];
+/// The page that the statuses link to.
+pub const LINK: &str = "status.url";
+/// As the author of a required status, the account of the source's own token.
+pub const OWN_ACCOUNT: &str = "(self)";
+
+const ALL: [&str; 8] = [PRODUCT, API, API_AUTHORITIES, API_TOKEN, CONTEXT, AFTER, REQUIRES, LINK];
 
 /// GitHub and GitLab refuse longer contexts.
 const CONTEXT_BYTES_MAX: usize = 255;
@@ -251,6 +256,9 @@ fn fault(name: &str, spec: &SourceSpec, key: &str, value: &str) -> Option<String
             return Some(format!(
                 "must have at most {CONTEXT_BYTES_MAX} bytes, without `,`, `@`, control characters, or spaces at its ends"
             ));
+        }
+        LINK if !["https://", "http://"].iter().any(|scheme| value.starts_with(scheme)) || value.contains('@') => {
+            "must be an address that begins with https:// or http://, without a user"
         }
         AFTER if read_duration(value).is_none() => "must be a time such as 30s or 30m",
         REQUIRES => return requirement_fault(name, spec),

@@ -35,6 +35,12 @@ pub struct SourceStatus {
     /// The applied git commit.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub commit: String,
+    /// A later commit that the target has taken in part.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub partial_commit: String,
+    /// The commit that was in force when a person rolled back, until the next one is.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub undone_commit: String,
     /// The revision of the cluster after the apply.
     pub applied: Revision,
     /// When a set was last applied successfully.

@@ -168,7 +168,18 @@ impl SetObject<'_> {
     pub fn finding(&self, problem: Problem) -> Finding {
         let place = self.place(&problem.path, problem.spot);
         let Problem { code, severity, path: _, spot: _, message, note, help, detail, suggestion } = problem;
-        Finding { code, severity, message, place: Some(place), note, also: Vec::new(), help, detail, suggestion }
+        Finding {
+            code,
+            severity,
+            message,
+            place: Some(place),
+            note,
+            also: Vec::new(),
+            help,
+            detail,
+            leftover: None,
+            suggestion,
+        }
     }
 
     /// The file that declares each key of its configuration, also those of single members.

@@ -119,6 +119,7 @@ codes! {
     OtherImage = "SB092",
     DefaultSourceOfLxd = "SB093",
     UnreachableRule = "SB094",
+    LeftOver = "SB095",
     UnknownField = "SB101",
     WrongFieldType = "SB102",
     MissingField = "SB103",

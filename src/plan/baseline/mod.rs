@@ -48,14 +48,14 @@ impl BaseComparison<'_> {
     /// # Errors
     /// Why no cluster would accept the base. The errors of the new set are in the plan.
     pub fn plan(&self) -> Result<Plan, Vec<Finding>> {
-        self.checked_plan(&|_, _| Vec::new())
+        self.checked_plan(&|_, _| {})
     }
 
-    /// The same with further errors, which `refusals` finds in the plan and the state that the base has left.
+    /// The same with what `complete` adds to the plan, which is made on the state that the base has left.
     ///
     /// # Errors
     /// See [`Self::plan`].
-    pub fn checked_plan(&self, refusals: &dyn Fn(&Plan, &ClusterState) -> Vec<Finding>) -> Result<Plan, Vec<Finding>> {
+    pub fn checked_plan(&self, complete: &dyn Fn(&mut Plan, &ClusterState)) -> Result<Plan, Vec<Finding>> {
         let hosts = self.hosts();
         let (assumptions, mut state) = Assumptions::of(self.base, self.desired, hosts);
         // A cluster has accepted the base, together with whatever else it holds.
@@ -69,8 +69,7 @@ impl BaseComparison<'_> {
         let wanted = expand(self.desired, &state, self.mode, hosts);
         let unchecked = assumptions.unchecked(&wanted, &state, invented.with_subnets());
         state.objects.retain(|key, _| !assumptions.newly_declared.contains(key));
-        let mut plan = self.with_deletions(&mut state, &unchecked).with_users(&state).with_cut_offs(&state);
-        plan.barred.extend(refusals(&plan, &state));
+        let mut plan = self.with_deletions(&mut state, &unchecked, complete);
         invented.hide(&mut plan, &wanted, &state);
         plan.notes.extend(unknowns::undecided(&plan, (self.base, self.desired), &state));
         plan.notes.extend(unknowns::assumed(&plan, &assumptions, &unchecked));
@@ -82,10 +81,21 @@ impl BaseComparison<'_> {
     }
 
     /// A reviewer has to see deletions even if the caller does not prune. What only pruning would refuse is a warning then.
-    fn with_deletions(&self, state: &mut ClusterState, unchecked: &BTreeSet<Key>) -> Plan {
+    /// A source that does not prune gets its own plan, in which the objects stay.
+    fn with_deletions(
+        &self,
+        state: &mut ClusterState,
+        unchecked: &BTreeSet<Key>,
+        complete: &dyn Fn(&mut Plan, &ClusterState),
+    ) -> Plan {
+        let whole = |state: &ClusterState, policy: &SyncPolicy| {
+            let mut plan = self.preview(state, policy, unchecked).with_users(state).with_cut_offs(state);
+            complete(&mut plan, state);
+            plan
+        };
         let policy = self.sync_policy;
         policy.source.iter().for_each(|source| self.hand_over(state, source));
-        let mut plan = self.preview(state, policy, unchecked);
+        let mut plan = whole(state, policy);
         let has_removal = self.base.objects.keys().any(|key| !self.desired.objects.contains_key(key));
         if policy.prune.is_some() || !has_removal || !plan.barred.is_empty() {
             return plan;
@@ -93,8 +103,8 @@ impl BaseComparison<'_> {
         let source = policy.source.as_deref().unwrap_or(OWNER);
         self.hand_over(state, source);
         let policy = SyncPolicy { source: Some(source.to_owned()), prune: Some(usize::MAX), ..policy.clone() };
-        let mut pruning = self.preview(state, &policy, unchecked);
-        if pruning.barred.is_empty() {
+        let mut pruning = whole(state, &policy);
+        if pruning.barred.is_empty() && self.sync_policy.source.is_none() {
             pruning.notes.extend((pruning.summary.delete > 0).then(unknowns::pruning));
             for change in &mut pruning.changes {
                 change.fields.retain(|it| it.path != fields::OWNER || it.after.as_deref() != Some(OWNER));

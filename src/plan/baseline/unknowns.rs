@@ -56,7 +56,7 @@ pub fn undecided(plan: &Plan, (base, desired): (&Desired, &Desired), state: &Clu
         }
         Some(declared)
     };
-    let explains_removals = plan.notes.iter().any(|note| note.code == Code::NotPruned);
+    let explains_removals = plan.notes.iter().any(|note| Code::is_any(&note.code, &[Code::NotPruned, Code::LeftOver]));
     let is_undecided = |key: &&Key| {
         let (old, new) = (content(base, key), content(desired, key));
         let is_newly_pinned = old.as_ref().zip(new.as_ref()).is_some_and(|(old, new)| {

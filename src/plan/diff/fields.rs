@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use seedbed_kinds::instance::LeaseDigests;
 use seedbed_kinds::instance::service::{file_history, files};
 use serde_json::{Map, Value};
 
@@ -20,7 +21,7 @@ use seedbed_model::{
 pub const OWNER: &str = "source";
 
 /// Stored fields that are never compared. A snapshot has a copy of the configuration, with its secrets.
-const UNDECLARABLE: [&str; 3] = [file_history::UNDONE_FILES, FOLLOW_UP, "snapshots"];
+const UNDECLARABLE: [&str; 4] = [file_history::UNDONE_FILES, FOLLOW_UP, "snapshots", LeaseDigests::FIELD];
 
 /// The differences between two specs. `computed` lists the paths whose values the system has chosen.
 pub fn between(key: &Key, before: Option<&Spec>, after: &Spec, computed: &[FieldPath]) -> Vec<FieldChange> {

@@ -90,11 +90,12 @@ impl Plan {
                     .zip(state.get(key))
                     .is_some_and(|(kind, it)| kind.needs_restart(it, &change.key, &config_keys))
             };
+            let of_leases = std::mem::take(&mut change.restart_needed);
             change.restart_needed = direct
                 .iter()
                 .chain([&change.key])
                 .filter(|key| !restarted.contains(*key))
-                .filter(needs_restart)
+                .filter(|key| of_leases.contains(key) || needs_restart(key))
                 .cloned()
                 .collect();
             change.used_by = all.into_iter().cloned().collect();

@@ -5,6 +5,7 @@ pub mod canary;
 pub mod commit_confirm;
 mod earlier;
 pub mod interrupted;
+pub(crate) mod leases;
 pub mod next_step;
 pub(super) mod parts;
 pub mod planned_waves;

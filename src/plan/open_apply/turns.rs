@@ -3,10 +3,12 @@
 //! The plan gives each instance a [`InstanceTurn`]. Its member starts the turn when the instances of earlier waves have none left,
 //! and ends it when the instance is ready. A failure keeps its turn, and so stops the later waves.
 
+use crate::rules::order::in_natural_order;
 use data_encoding::HEXLOWER;
 use seedbed_kinds::instance::service::{FILES, HEALTH, files};
 use seedbed_kinds::instance::{
-    Expanded, PowerState, expanded, is_fingerprint, is_read_at_start, is_read_at_start_on_lxd, outdates_lease, power,
+    Expanded, LeaseDigests, PowerState, expanded, is_fingerprint, is_read_at_start, is_read_at_start_on_lxd,
+    outdates_lease, power,
 };
 use sha2::{Digest as _, Sha256};
 
@@ -94,7 +96,8 @@ pub(crate) fn arrange(
         let InstanceTurn { rebuild, kept, kept_for, earlier_image, .. } =
             InstanceTurn::of(&put.spec).unwrap_or_default();
         let started_with = started_with(instance, before, input.hosts);
-        if started_with == Some(next) && rebuild.is_none() {
+        let keeps_leases = put.spec.0.get(LeaseDigests::FIELD) == instance.spec.0.get(LeaseDigests::FIELD);
+        if started_with == Some(next) && rebuild.is_none() && keeps_leases {
             put.spec.0.remove(FOLLOW_UP);
             planned.fields.push(FieldChange::new(RESTART, Some("pending".to_owned()), None));
         } else {
@@ -167,7 +170,7 @@ fn assign_waves(input: &PlanInput<'_>, changes: &mut Vec<(PlannedChange, Change)
     let serves = |it: &Object| {
         InstanceTurn::of(&it.spec).is_none_or(|turn| !turn.is_due) && !it.assigned().any(|(_, it)| it.lacks_health())
     };
-    queue.sort_by_key(|(instance, _)| (depth(instance), serves(instance), &instance.key));
+    queue.sort_by_cached_key(|(instance, _)| (depth(instance), serves(instance), in_natural_order(&instance.key)));
     let canary = input.context.sync_policy.and_then(|policy| policy.canary.as_ref());
     let mut waves: Vec<Vec<&Object>> = Vec::new();
     for tier in queue.chunk_by(|(one, _), (other, _)| depth(one) == depth(other)) {
@@ -281,7 +284,7 @@ fn to_restart<'a>(
             .get(&instance.key)
             .is_some_and(|it| ["", PowerState::Running.word()].contains(&it.spec.text("state")));
         let [now, next] = [before, &after].map(|state| read_at_start(&instance.key, state, input.hosts));
-        let loses_address = input.hosts == HostedBy::Lxd && outdates_lease(&instance.key, before, &after);
+        let loses_address = outdates_lease(&instance.key, before, &after);
         let is_outdated = now != next || loses_address || awaits_restart(instance) && !allowed_before(instance);
         (stays_up && is_outdated).then_some((instance, next))
     });

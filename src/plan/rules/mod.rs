@@ -12,6 +12,7 @@ pub mod lost;
 pub mod order;
 pub mod overlap;
 pub mod ownership;
+pub mod ports;
 pub mod preconditions;
 pub mod prune;
 pub mod references;

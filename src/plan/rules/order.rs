@@ -6,17 +6,22 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::references;
 use seedbed_kinds as kinds;
 use seedbed_kinds::instance::service::order as start;
-use seedbed_model::{Declared, Key};
+use seedbed_model::{Declared, Key, natural_order};
 
 /// The keys in the order in which they are created.
 pub fn order<D: Borrow<Declared>>(wanted: &BTreeMap<Key, D>) -> Vec<Key> {
     let mut keys: Vec<&Key> = wanted.keys().collect();
-    keys.sort_by_key(|key| kinds::rank(key.kind.as_str()));
+    keys.sort_by_cached_key(|key| (kinds::rank(key.kind.as_str()), in_natural_order(key)));
     let mut ordered = Ordered { wanted, seen: BTreeSet::new(), keys: Vec::with_capacity(keys.len()) };
     for key in keys {
         ordered.visit(key);
     }
     ordered.keys
+}
+
+/// What the objects of one kind are sorted by, so that `web-2` comes before `web-10`.
+pub fn in_natural_order(key: &Key) -> impl Ord + use<> {
+    (key.kind.clone(), key.project.clone(), natural_order(&key.name))
 }
 
 struct Ordered<'a, D> {

@@ -24,8 +24,8 @@ use seedbed_kinds::source::{SourceKind, SourceSpec};
 use seedbed_kinds::storage_pool::StoragePool;
 use seedbed_kinds::{self as kinds, Prune, Resource as _, data};
 use seedbed_model::{
-    ApplyMode, Change, ClusterState, Code, CollectMap as _, Declared, Desired, Finding, FindingDetail, Key, Management,
-    Object, Phase, PlacementPolicy, Severity, ShellWords, SyncPolicy, suggest,
+    ApplyMode, Change, ClusterState, Code, CollectMap as _, Declared, Desired, Finding, Key, Leftover, LeftoverCause,
+    Management, Object, Phase, PlacementPolicy, Severity, ShellWords, SyncPolicy, suggest,
 };
 
 /// How many objects are listed by name.
@@ -52,10 +52,15 @@ pub fn prune(
     leaving: &[&Object],
     returning: &[Returning<'_>],
 ) -> Result<Pruned, Vec<Finding>> {
-    let Some(SyncPolicy { source: Some(source), prune: Some(deletes_max), .. }) = input.context.sync_policy else {
+    let Some(SyncPolicy { source: Some(source), prune, is_whole, .. }) = input.context.sync_policy else {
         return Ok(Pruned::default());
     };
-    let deletes_max = *deletes_max;
+    let Some(deletes_max) = *prune else {
+        return Ok(Pruned {
+            changes: Vec::new(),
+            notes: if *is_whole { leftovers(source, input) } else { Vec::new() },
+        });
+    };
     let undeclared = undeclared(source, input);
     if desired.objects.is_empty() && !undeclared.is_empty() {
         let text = format!("the set declares nothing: {} of {source} stay", named(undeclared.keys()));
@@ -74,16 +79,12 @@ pub fn prune(
         let ungranted = ownership::removal_obstacle(&key, input.state).filter(|_| new_name(object, changes).is_none());
         let ignored =
             earlier_of_ignored.get(&key).map(|new| format!("{new} has `apply: ignore`, and would take its place"));
-        let is_held = ignored.is_none() && object.phase != Phase::Deleting && input.held.contains_key(&key);
         match ignored
             .or_else(|| obstacle(object, input))
             .or_else(|| ungranted.map(|(cause, hint)| format!("{cause}; {hint}")))
         {
             None => drop(pruned.insert(key, object)),
-            Some(why) => {
-                let stays = note(format!("{key} is no longer declared, but stays: {why}"));
-                notes.push(Finding { detail: stays.detail.filter(|_| !is_held), ..stays });
-            }
+            Some(why) => notes.push(Leftover::held_back(&key, &format!(": {why}"))),
         }
     }
     if input.hosts == HostedBy::Seedbed {
@@ -108,6 +109,13 @@ pub fn prune(
     let mut all: Vec<(PlannedChange, Change)> = released(&keys, &pruned, input, changes);
     all.extend(keys.iter().flat_map(with_companion));
     Ok(Pruned { changes: all, notes })
+}
+
+/// A note for each object that has left the files of a source which does not prune.
+fn leftovers(source: &str, input: &PlanInput<'_>) -> Vec<Finding> {
+    let staying = undeclared(source, input).into_iter().filter(|(_, object)| object.phase != Phase::Deleting);
+    let why = format!(": {source} does not prune");
+    staying.map(|(key, _)| Leftover { key, cause: LeftoverCause::NoPruning }.note(&why)).collect()
 }
 
 /// A warning for each certificate that has left the manifests of a Seedbed cluster, which prunes only those for plans.
@@ -275,7 +283,7 @@ fn keep_occupied_pools(pruned: &mut BTreeMap<Key, &Object>, state: &ClusterState
             pruned.retain(|key, user| !(is_heritable(key) && is_its(key) && user.references.contains(&pool)));
         }
     }
-    let waits = |(pool, user)| note(format!("{pool} is no longer declared, but stays until {user} is removed from it"));
+    let waits = |(pool, user)| Leftover::held_back(&pool, &format!(" until {user} is removed from it"));
     pools.into_iter().map(waits).collect()
 }
 
@@ -295,7 +303,7 @@ fn keep_used(pruned: &mut BTreeMap<Key, &Object>, state: &ClusterState) -> Vec<F
         });
         let Some((key, user)) = stays else { return notes };
         pruned.remove(&key);
-        notes.push(note(format!("{key} is no longer declared, but stays: {user} uses it")));
+        notes.push(Leftover::held_back(&key, &format!(": {user} uses it")));
     }
 }
 
@@ -327,7 +335,7 @@ fn deletion(object: &Object) -> (PlannedChange, Change) {
 }
 
 fn note(text: String) -> Finding {
-    Finding { severity: Severity::Note, detail: Some(FindingDetail::NotHeld), ..Code::NotPruned.warning(text) }
+    Finding { severity: Severity::Note, ..Code::NotPruned.warning(text) }
 }
 
 fn named<'a>(keys: impl ExactSizeIterator<Item = &'a Key>) -> String {

@@ -1,6 +1,7 @@
 //! What a plan finds out before an instance is stopped for it: `inquiry` with further requests, and the others from the
 //! state.
 
+pub mod base;
 pub mod cautions;
 mod id_maps;
 pub mod inquiry;

@@ -31,11 +31,6 @@ pub fn of_instances(
     let Some(reached) = ReachedInstances::of(plan, writes, state) else { return findings };
     let after: &ClusterState = &reached.after;
     let holders = OnceCell::new();
-    let taken_address = |instance: &ReachedInstance<'_>| {
-        let held = instance.stored.map(|stored| addresses(stored, state)).unwrap_or_default();
-        let mut new = addresses(instance.after?, after).into_iter().filter(|address| !held.contains(address));
-        new.find_map(|address| clash(instance.key, &address, holders.get_or_init(|| address_holders(after))))
-    };
     let shared = OnceCell::new();
     let unmountable = |instance: &Object| {
         if mapped_volumes(instance, after).is_empty() {
@@ -49,10 +44,27 @@ pub fn of_instances(
             .stored
             .and_then(of_root)
             .or_else(|| protected_start(instance.change?, (instance.stored, instance.after?), after))
-            .or_else(|| taken_address(instance))
+            .or_else(|| taken_address(instance, (state, after), &holders))
             .or_else(|| unmountable(instance.after?))
     }));
     findings
+}
+
+/// The errors among them that need no server, for a plan against a base.
+pub(super) fn taken_addresses(plan: &Plan, writes: &BTreeMap<Key, Change>, state: &ClusterState) -> Vec<Finding> {
+    let Some(reached) = ReachedInstances::of(plan, writes, state) else { return Vec::new() };
+    let holders = OnceCell::new();
+    reached.findings(|instance| taken_address(instance, (state, &reached.after), &holders))
+}
+
+fn taken_address(
+    instance: &ReachedInstance<'_>,
+    (before, after): (&ClusterState, &ClusterState),
+    holders: &OnceCell<BTreeMap<StaticAddress, Vec<Key>>>,
+) -> Option<Finding> {
+    let held = instance.stored.map(|stored| addresses(stored, before)).unwrap_or_default();
+    let mut new = addresses(instance.after?, after).into_iter().filter(|address| !held.contains(address));
+    new.find_map(|address| clash(instance.key, &address, holders.get_or_init(|| address_holders(after))))
 }
 
 /// A static IP or MAC address on a managed network. Each member has a bridge of its own.

@@ -23,7 +23,7 @@ use seedbed_model::{Key, ProjectName, Spec, Timestamp, decode};
 use seedbed_target::controller::{
     ControllerOrders, ControllerReport, resume_hint, taken_over, without_controller, without_undone_set,
 };
-use seedbed_target::{RefusalKind, TargetError, TargetErrorKind};
+use seedbed_target::{RefusalKind, TargetError, TargetErrorKind, health};
 
 /// What a controller stores.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -234,6 +234,9 @@ impl ControllerRecords {
     /// Adds the source and the status of each controller to the objects of the server, if `keys` is empty or names it.
     pub async fn add_to(&self, reply: &mut ObjectsReply, keys: &[Key]) -> Result<(), TargetError> {
         for StoredController { name, spec, report } in self.all().await? {
+            if report.status.reason != Reason::ReaderLost {
+                health::mark(reply, &report.lacking_health);
+            }
             let key = SourceKind::key(&name);
             if !keys.is_empty() && !keys.contains(&key) {
                 continue;

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::secret_digests::SecretDigests;
 use seedbed_kinds::data::Predecessor;
-use seedbed_model::{Management, Spec};
+use seedbed_model::{LeftoverCause, Management, Spec};
 
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
@@ -43,6 +43,9 @@ pub struct InventoryEntry {
     /// The keys that an instance or a volume had before renames and moves, as texts.
     #[serde(skip_serializing_if = "BTreeSet::is_empty")]
     pub earlier_keys: BTreeSet<String>,
+    /// Set once the object has left the files of its source. The entry then ends with the object.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub left: Option<LeftoverCause>,
     /// What the id of its data is derived from.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub origin: Option<Predecessor>,

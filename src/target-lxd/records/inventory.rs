@@ -95,6 +95,9 @@ pub struct ServiceRecord {
     pub files: FileRecord,
     /// Whether an apply has changed the instance, and its health check has not passed since.
     pub awaits_health: bool,
+    /// Whether that apply has created it.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_new: bool,
     /// By their paths, the commands of deletable files that are [encrypted](super::sealed_commands).
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub sealed_commands: BTreeMap<String, String>,
@@ -151,6 +154,9 @@ impl Inventory {
             entry.uuid.as_deref().zip(uuid(snapshot, &key)).is_none_or(|(then, now)| then == now)
                 && entry.created_at.zip(created_at(snapshot, &key)).is_none_or(|(then, now)| then == now)
         });
+        inventory
+            .objects
+            .retain(|key, entry| entry.left.is_none() || !key.parse().is_ok_and(|key| is_gone(&key, snapshot)));
         inventory.check_marks(snapshot);
         inventory.forget_missing_kept(snapshot);
         let is_kept = |key: &str| key.parse().is_ok_and(|key| snapshot.kept.contains_key(&key));
@@ -242,7 +248,10 @@ impl Inventory {
             entry.earlier_keys.remove(&key);
             entry.origin = entry.origin.or_else(|| intent.origin.clone()).or(origin);
             entry.secrets.clone_from(&intent.secrets);
-            self.objects.insert(key.clone(), InventoryEntry { digests: intent.digests.clone(), management, ..entry });
+            self.objects.insert(
+                key.clone(),
+                InventoryEntry { digests: intent.digests.clone(), management, left: None, ..entry },
+            );
         }
         self.outdated.extend(intent.outdated.clone());
         if let Some(journal) = &mut self.journal {
@@ -471,6 +480,13 @@ pub fn uuid<'a>(snapshot: &'a ServerSnapshot, key: &Key) -> Option<&'a str> {
 pub(super) fn created_at(snapshot: &ServerSnapshot, key: &Key) -> Option<i64> {
     let text = snapshot.objects.get(key)?.shared["created_at"].as_str().filter(|_| VolumeName::of(key).is_some())?;
     Some(text.parse::<jiff::Timestamp>().ok()?.as_millisecond())
+}
+
+/// Whether the server is known not to have an object.
+fn is_gone(key: &Key, snapshot: &ServerSnapshot) -> bool {
+    let is_listed =
+        snapshot.unread_list(key).is_none() && snapshot.access.may_write(key) && snapshot.unknown.is_empty();
+    is_listed && state::object_in(key, snapshot).is_none()
 }
 
 fn answer<'a>(snapshot: &'a ServerSnapshot, key: &str) -> Option<&'a Value> {

@@ -11,12 +11,44 @@ use super::{digests, merged_values, secret_parts};
 use seedbed_api::PlanRequest;
 use seedbed_kinds::Resource as _;
 use seedbed_kinds::hold::{self, Hold};
-use seedbed_model::{ApplyMode, ClusterState, Key, Spec, Timestamp};
+use seedbed_model::{ApplyMode, ClusterState, Key, Leftover, LeftoverCause, Spec, Timestamp};
 use seedbed_plan::Plan;
 
 /// The objects that are as a request declares them.
 #[derive(Clone, Default)]
-pub struct ValuesInPlace(BTreeMap<Key, ObjectValues>);
+pub struct ValuesInPlace {
+    objects: BTreeMap<Key, ObjectValues>,
+    extent: Option<SourceExtent>,
+}
+
+/// What the whole set of a source has, and what has left it.
+#[derive(Clone)]
+struct SourceExtent {
+    source: String,
+    /// The declared objects without their members, and those that the server has.
+    known: BTreeSet<Key>,
+    leftovers: BTreeMap<Key, LeftoverCause>,
+}
+
+impl SourceExtent {
+    fn of(request: &PlanRequest, plan: &Plan, state: &ClusterState) -> Option<Self> {
+        let is_whole = request.sync_policy.is_whole && request.selection.is_everything() && plan.left_out.is_empty();
+        let source = request.sync_policy.source.clone().filter(|_| is_whole)?;
+        let declared = request.desired.objects.keys().map(|key| effective_key(key, state).unlocated());
+        let leftovers = plan.notes.iter().filter_map(Leftover::of).map(|leftover| (leftover.key, leftover.cause));
+        Some(Self {
+            source,
+            known: declared.chain(state.objects.keys().cloned()).collect(),
+            leftovers: leftovers.collect(),
+        })
+    }
+
+    /// An object that was deleted by hand before it left the files has no note in the plan.
+    fn cause_for(&self, key: &Key) -> Option<LeftoverCause> {
+        let is_known = self.known.contains(key) || self.known.contains(&key.unlocated());
+        self.leftovers.get(key).copied().or((!is_known).then_some(LeftoverCause::NoPruning))
+    }
+}
 
 #[derive(Clone)]
 struct ObjectValues {
@@ -52,11 +84,11 @@ impl ValuesInPlace {
             let masked_digests = masked_digests(&declared.spec);
             found.insert(key.clone(), ObjectValues { secrets, merged, is_whole, masked_digests });
         }
-        Self(found)
+        Self { objects: found, extent: SourceExtent::of(request, plan, state) }
     }
 
     pub fn has_secrets(&self) -> bool {
-        self.0.values().any(|values| !values.secrets.is_empty())
+        self.objects.values().any(|values| !values.secrets.is_empty())
     }
 }
 
@@ -72,10 +104,21 @@ fn masked_digests(declared: &Spec) -> BTreeMap<String, String> {
 }
 
 impl Inventory {
+    /// Returns whether that has changed an entry.
+    fn record_leftovers(&mut self, extent: &SourceExtent) -> bool {
+        let owned = self.entries().filter(|(_, entry)| entry.management.source.as_ref() == Some(&extent.source));
+        let changed: Vec<Key> =
+            owned.filter(|(key, entry)| entry.left != extent.cause_for(key)).map(|(key, _)| key).collect();
+        for key in &changed {
+            self.entry(key).left = extent.cause_for(key);
+        }
+        !changed.is_empty()
+    }
+
     /// Records the digests of these values, for the objects that have an entry. Returns whether that has changed any.
     pub fn record(&mut self, in_place: &ValuesInPlace) -> bool {
-        let mut has_changed = false;
-        for (key, values) in &in_place.0 {
+        let mut has_changed = in_place.extent.as_ref().is_some_and(|extent| self.record_leftovers(extent));
+        for (key, values) in &in_place.objects {
             let Some(held) = self.get(key) else { continue };
             let earlier =
                 if values.is_whole { held.merged.as_ref().map(merged_values::released) } else { held.merged.clone() };

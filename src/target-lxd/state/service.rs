@@ -15,7 +15,9 @@ use seedbed_kinds::directives::RENAMED_FROM;
 use seedbed_kinds::instance::service::files::{self, CONTENT, DeclaredFile};
 use seedbed_kinds::instance::service::{AFTER, FILES, HEALTH};
 use seedbed_kinds::instance::{PowerState, power};
+use seedbed_model::FieldPath;
 use seedbed_plan::effective::is_instance;
+use seedbed_plan::{Action, FieldChange, Plan};
 
 /// Stands for a text that no apply has written. It could hold a secret of the guest.
 pub const CHANGED: &str = "(changed in the instance)";
@@ -56,6 +58,28 @@ pub fn remove_changed_checks(state: &mut ClusterState, desired: &Desired, invent
             || has_other_secret_in_check(key, &declared.spec, inventory);
         if overrides && has_changed {
             spec.0.remove(HEALTH);
+        }
+    }
+}
+
+/// Says of an unchanged check that has not passed that it is run again. The state lacks it, so it would look like a new one.
+pub fn name_repeated_checks(plan: &mut Plan, desired: &Desired, inventory: &Inventory) {
+    for change in plan.changes.iter_mut().filter(|change| change.action == Action::Update) {
+        let key = &change.key;
+        let declared = desired.objects.get(key).filter(|_| inventory.service(key).awaits_health);
+        let Some((declared, applied)) = declared.zip(inventory.get(key).and_then(|entry| entry.last_applied())) else {
+            continue;
+        };
+        let is_same = applied.0.get(HEALTH) == inventory.digests(key, &declared.spec).0.get(HEALTH);
+        if is_same && change.fields.extract_if(.., |field| field.path.field() == HEALTH).count() > 0 {
+            let [before, after] = ["(not passed)", "(run again)"].map(|words| Some(words.to_owned()));
+            change.fields.push(FieldChange {
+                path: FieldPath::new(&[HEALTH]),
+                before,
+                after,
+                secret: false,
+                computed: false,
+            });
         }
     }
 }

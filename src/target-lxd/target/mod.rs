@@ -12,10 +12,13 @@ use futures_util::future::BoxFuture;
 
 use crate::link::READ_LIMIT;
 use crate::snapshot::clock;
+use crate::write::health_watch;
 use seedbed_api::PlanRequest;
 use seedbed_manifest::Dialect;
 use seedbed_model::Timestamp;
+use seedbed_target::health::{HealthOrders, HealthResults};
 use seedbed_target::{Capability, OpenTrials, Target, TargetCapabilities, TargetFuture, UndoneTrial};
+use tokio::sync::watch;
 
 pub use server::LxdTarget;
 
@@ -54,5 +57,13 @@ impl Target for LxdTarget {
     /// Later commits are refused too.
     fn interrupt(&self) -> BoxFuture<'_, ()> {
         Box::pin(self.control.interrupt())
+    }
+
+    fn watch_health<'a>(
+        &'a self,
+        orders: watch::Receiver<HealthOrders>,
+        results: &'a watch::Sender<HealthResults>,
+    ) -> BoxFuture<'a, !> {
+        Box::pin(health_watch::run((&self.link, &self.control), orders, results))
     }
 }

@@ -27,7 +27,7 @@ use seedbed_client::Client;
 use seedbed_kinds::tables::dialect::Product;
 use seedbed_model::{Desired, Key, Revision};
 use seedbed_plan::Plan;
-use seedbed_target::{ChangeStream as _, SecretsInPlan, TargetCore, TargetError, TargetFuture};
+use seedbed_target::{ChangeStream as _, SecretsInPlan, TargetCore, TargetError, TargetFuture, WaitSwitch};
 
 /// An LXD or Incus that trusts its client.
 pub struct LxdTarget {
@@ -60,6 +60,13 @@ impl LxdTarget {
     #[must_use]
     pub fn with_history_key(mut self, file: Option<PathBuf>) -> Self {
         self.link.history_key = file;
+        self
+    }
+
+    /// Lets this switch end the waits of its applies.
+    #[must_use]
+    pub fn with_waits(mut self, waits: Arc<WaitSwitch>) -> Self {
+        self.control.waits = waits;
         self
     }
 

@@ -93,6 +93,7 @@ impl ApplyUnderLock<'_> {
         }
         let mut steps = order::of(&plan, &state, &snapshot.info).map_err(TargetError::barred)?;
         steps::add_image_files(&mut steps, &request.desired);
+        steps::complete_fingerprints(&mut steps, &state);
         let mut prior = undo::prior_objects(&plan, &state);
         link.create_key(&mut snapshot).await?;
         let mut inventory = further.inventory(&snapshot)?;
@@ -183,7 +184,11 @@ impl ApplyUnderLock<'_> {
         let (stored, ended) = run::all(&steps, setting, &mut inventory, progress).await;
         if ended.is_ok() || trial.is_some() && progress.has_verdict() {
             let is_complete = progress.failed.is_empty() && ended.is_ok();
-            let ending = if is_complete { ApplyEnding::Complete } else { ApplyEnding::Failed };
+            let ending = match (is_complete, &progress.postponed) {
+                (true, None) => ApplyEnding::Complete,
+                (true, Some(_)) => ApplyEnding::Unfinished,
+                (false, _) => ApplyEnding::Failed,
+            };
             inventory.journal.iter_mut().for_each(|journal| journal.apply.end(ending));
             // A repair restores the earlier set, so the newest one stays rejected.
             let is_repair =
@@ -207,7 +212,8 @@ impl ApplyUnderLock<'_> {
             }
             read => link.store(&inventory.text()).await.and(read),
         };
-        let refused = progress.failed.first().map_or(Ok(()), |(_, error)| Err(error.clone()));
+        let open = progress.failed.first().map(|(_, error)| error).or(progress.postponed.as_ref());
+        let refused = open.map_or(Ok(()), |error| Err(error.clone()));
         ended.and(refused).and(after)
     }
 }

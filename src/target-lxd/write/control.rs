@@ -1,13 +1,15 @@
 //! The link between a running apply and the process that makes it: interruptions go in, and the reasons of waits come out.
 
+use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use parking_lot::Mutex;
 use tokio::sync::{RwLock, RwLockReadGuard};
 
+use super::checks::HealthChecks;
 use seedbed_model::suggest;
-use seedbed_target::TargetError;
+use seedbed_target::{TargetError, WaitEnd, WaitSwitch};
 
 /// A shorter wait is not worth a line.
 const SILENCE_MAX: Duration = Duration::from_secs(3);
@@ -22,6 +24,19 @@ pub struct ApplyControl {
     /// Each running apply holds it for reading.
     running: RwLock<()>,
     listener: Mutex<Option<WaitListener>>,
+    pub waits: Arc<WaitSwitch>,
+    /// Whether a trial is being undone. That takes its time, because it has to be complete.
+    is_undoing: AtomicBool,
+    pub checks: HealthChecks,
+}
+
+/// The undoing of a trial lasts for as long as this is kept.
+pub struct RunningUndo<'a>(&'a ApplyControl);
+
+impl Drop for RunningUndo<'_> {
+    fn drop(&mut self) {
+        self.0.is_undoing.store(false, Ordering::Relaxed);
+    }
 }
 
 /// A trial lasts for as long as its apply keeps this, so that no later apply inherits its deadline.
@@ -37,6 +52,28 @@ impl ApplyControl {
     pub fn begin_trial(&self, time: Duration) -> RunningTrial<'_> {
         *self.deadline.lock() = Some(std::time::Instant::now() + time);
         RunningTrial(self)
+    }
+
+    pub fn begin_undo(&self) -> RunningUndo<'_> {
+        self.is_undoing.store(true, Ordering::Relaxed);
+        RunningUndo(self)
+    }
+
+    /// Runs a wait for `what`, unless the [switch](WaitSwitch) ends it for this cause. Nothing but a newer set ends one of a trial.
+    pub async fn waiting<T>(
+        &self,
+        cause: WaitEnd,
+        what: &str,
+        wait: impl Future<Output = Result<T, TargetError>>,
+    ) -> Result<T, TargetError> {
+        let cause = if self.is_on_trial() { WaitEnd::Superseded } else { cause };
+        tokio::select! {
+            biased;
+            done = wait => done,
+            () = self.waits.ended(cause), if !self.is_undoing.load(Ordering::Relaxed) => {
+                Err(TargetError::postponed(format!("the apply waits for {what}")))
+            }
+        }
     }
 
     pub fn is_on_trial(&self) -> bool {

@@ -5,6 +5,7 @@
 pub mod apply;
 pub mod bookkeeping;
 pub mod calls;
+pub mod checks;
 pub mod commit;
 pub mod control;
 mod dependents;
@@ -12,6 +13,7 @@ mod executor;
 mod files;
 mod guest;
 mod handover;
+pub mod health_watch;
 mod images;
 mod intent;
 pub mod kept;

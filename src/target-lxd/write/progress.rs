@@ -19,6 +19,8 @@ pub struct ApplyProgress {
     pub begun: BTreeSet<Key>,
     /// Those that have failed, each with the reason.
     pub failed: Vec<(Key, TargetError)>,
+    /// The first wait that has ended early. Its change is not complete, and has not failed.
+    pub postponed: Option<TargetError>,
     /// Those that were left out because of a failure.
     pub held_back: BTreeSet<Key>,
     /// What else the user has to know, such as the instances that were started again.
@@ -52,6 +54,7 @@ impl ApplyProgress {
         let open: Vec<&Key> = self.all.iter().filter(|key| !done.contains(key)).collect();
         let kind = match error.kind {
             TargetErrorKind::Unavailable(Outage::Failed) => TargetErrorKind::PartlyDone(Outage::Failed),
+            TargetErrorKind::Unavailable(Outage::Postponed) => TargetErrorKind::PartlyDone(Outage::Postponed),
             _ => TargetErrorKind::PartlyDone(Outage::NotReady),
         };
         let others = self.failed.iter().map(|(_, it)| &it.message).filter(|it| **it != error.message);

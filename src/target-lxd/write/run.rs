@@ -11,7 +11,7 @@ use serde_json::Value;
 
 use super::calls::{ApiCall, CallSubject, REBUILD, WriteRequest};
 use super::control::ApplyControl;
-use super::dependents::FailedChanges;
+use super::dependents::{FailedChanges, FailureReach};
 use super::executor::execute_past_profiles;
 use super::progress::ApplyProgress;
 use super::service::{InstanceService, failed};
@@ -21,9 +21,10 @@ use super::{intent, masking, protection, turn};
 use crate::link::ServerLink;
 use crate::mapping::instance;
 use crate::paths;
+use crate::records::digests::digest;
 use crate::records::entry::InventoryEntry;
 use crate::records::history::ApplyEnding;
-use crate::records::inventory::{Inventory, ServiceRecord, uuid};
+use crate::records::inventory::{Inventory, ServiceRecord, started_at, uuid};
 use crate::records::journal::WriteIntent;
 use crate::records::trial::TrialContents;
 use crate::snapshot::ServerSnapshot;
@@ -129,30 +130,89 @@ impl<'a> ApplyRun<'a> {
         for (at, step) in steps.iter().enumerate() {
             self.setting.control.check()?;
             let key = &step.planned.key;
-            if self.failed.holds_back(step, || self.intent(step).is_repair) {
+            let follows_failure = step.takes_turn() && self.awaits_failed(key);
+            if follows_failure || self.failed.holds_back(step, || self.intent(step).is_repair) {
                 self.progress.held_back.extend((!self.failed.has(key)).then(|| key.clone()));
-                self.failed.add(step, false);
+                self.failed.add(step, FailureReach::default());
+                self.start_as_it_was(step).await?;
             } else {
                 let was_left_stopped = self.inventory.get(key).is_some_and(|entry| entry.has_failed_turn);
                 match self.make(step, &steps[at + 1..]).await {
                     Ok(()) => continue,
                     Err(StepError::Fatal(error)) => return Err(error),
+                    Err(StepError::Refused(error)) if error.is_postponed() => self.postpone(step, error),
                     Err(StepError::Refused(error)) => self.progress.failed.push((key.clone(), error)),
                 }
                 self.name_kept_root(key);
-                let is_unhealthy = step.planned.action != Action::Create && self.inventory.service(key).awaits_health;
-                let is_turn = matches!(step.stage, WriteStage::Turn(_)) || step.changes_files() || is_unhealthy;
-                self.failed.add(step, was_left_stopped || is_turn);
+                self.failed.add(step, self.reach_of(step, was_left_stopped));
             }
             self.take_back(Some(step)).await;
         }
         Ok(())
     }
 
+    /// Notes a step whose wait has ended early. A later apply goes on with that wait, and must not repeat the restart.
+    fn postpone(&mut self, step: &WriteStep<'_>, error: TargetError) {
+        let key = &step.planned.key;
+        if self.tried.contains(&key.to_string()) && step.has_call(&["start", "restart"]) {
+            self.change_entry(key, |entry| entry.awaits_restart = false);
+        }
+        self.progress.postponed.get_or_insert(error);
+    }
+
+    fn reach_of(&self, step: &WriteStep<'_>, was_left_stopped: bool) -> FailureReach {
+        let key = &step.planned.key;
+        let record = self.inventory.service(key);
+        let is_unhealthy = step.planned.action != Action::Create && record.awaits_health;
+        let is_turn =
+            was_left_stopped || matches!(step.stage, WriteStage::Turn(_)) || step.changes_files() || is_unhealthy;
+        let declared = self.setting.desired.objects.get(key).map(|declared| declared.spec.clone());
+        let is_old_service = is_unhealthy && !record.is_new && step.calls.is_empty();
+        FailureReach {
+            turn: is_turn.then_some(declared),
+            spares_deletions: is_old_service && self.setting.trial.is_none(),
+        }
+    }
+
+    /// Starts an instance whose change is held back, if it has stopped although its last declaration has it running.
+    async fn start_as_it_was(&mut self, step: &WriteStep<'_>) -> Result<(), TargetError> {
+        let key = &step.planned.key;
+        let last = self.inventory.get(key).and_then(|entry| entry.last_applied());
+        let running = digest(instance::STATE, &PowerState::Running.word().into());
+        let is_to_run = last.is_some_and(|last| last.text(instance::STATE) == running);
+        let has_stopped =
+            self.setting.before.objects.contains_key(key) && started_at(self.setting.before, key).is_none();
+        let is_untouched =
+            !self.tried.contains(&key.to_string()) && !self.progress.failed.iter().any(|(it, _)| it == key);
+        if !(is_to_run && has_stopped && is_untouched && step.has_call(&["start"])) || self.awaits_failed(key) {
+            return Ok(());
+        }
+        self.setting.control.checks.forget(key);
+        match self.call(key, &self.subject(key).action("start"), step).await {
+            Err(StepError::Fatal(error)) => return Err(error),
+            Err(StepError::Refused(error)) => self.progress.remarks.push(error.message),
+            Ok(()) => self.progress.remarks.push(format!("{key} was started without its change")),
+        }
+        Ok(())
+    }
+
+    /// The declared instances that one starts after.
+    fn earlier_of(&self, instance: &Key) -> Vec<Key> {
+        let all = &self.setting.desired.objects;
+        let names = all.get(instance).into_iter().flat_map(|declared| order::names(&declared.spec));
+        names.flat_map(|name| order::meant(instance, name, &|key| all.contains_key(key))).collect()
+    }
+
+    fn awaits_failed(&self, instance: &Key) -> bool {
+        self.earlier_of(instance).iter().any(|earlier| self.failed.has_failed(earlier))
+    }
+
     /// Gives the verdict of a trial. Until then, the instances of the deletions are only stopped.
     async fn judge(&mut self, deletions: &[WriteStep<'_>]) -> Result<(), TargetError> {
         let ApplySetting { link, control, trial, .. } = self.setting;
-        let Some(trial) = trial.filter(|_| self.progress.failed.is_empty()) else { return Ok(()) };
+        let Some(trial) = trial.filter(|_| self.progress.failed.is_empty() && self.progress.postponed.is_none()) else {
+            return Ok(());
+        };
         for step in deletions.iter().filter(|step| trial.stopped.contains(&step.planned.key)) {
             match self.stop(step).await {
                 Ok(()) => {}
@@ -202,6 +262,9 @@ impl<'a> ApplyRun<'a> {
             self.call(user, call, step).await?;
         }
         let service = self.service(step);
+        if !step.calls.is_empty() || step.changes_files() {
+            control.checks.forget(key);
+        }
         for call in &step.calls {
             self.tried.insert(key.to_string());
             if let Some(service) = service.as_ref().filter(|_| ["start", "restart"].contains(&call.verb)) {
@@ -271,25 +334,35 @@ impl<'a> ApplyRun<'a> {
         let has_started = step.has_call(&["start", "restart"]);
         // A disk may hide what was written before the start.
         self.write_files(service, step, !has_started && step.has_call(&["create", REBUILD])).await?;
-        self.progress.begun.insert(step.planned.key.clone());
+        let key = &step.planned.key;
+        self.progress.begun.insert(key.clone());
+        if !step.calls.is_empty() || step.changes_files() {
+            self.setting.control.checks.forget(key);
+        }
+        let record = self.inventory.service(key);
+        let is_new = record.is_new || record.awaits_health && step.planned.action == Action::Create;
+        self.inventory.set_service(key, ServiceRecord { is_new, ..record });
         service.activate((self.inventory, &mut self.stored), has_started).await
     }
 
     /// Waits for the instances that the one of the step starts after.
     async fn wait_for_earlier(&self, step: &WriteStep<'_>) -> Result<(), TargetError> {
         let (ApplySetting { link, control, desired, .. }, key) = (self.setting, &step.planned.key);
-        let declared = desired.objects.get(key).filter(|_| step.has_call(&["start", "restart"]));
-        let names = declared.into_iter().flat_map(|declared| order::names(&declared.spec));
-        let earlier: Vec<Key> =
-            names.flat_map(|name| order::meant(key, name, &|it| desired.objects.contains_key(it))).collect();
+        let earlier = if step.has_call(&["start", "restart"]) { self.earlier_of(key) } else { Vec::new() };
         for (earlier, declared) in earlier.iter().filter_map(|it| desired.objects.get_key_value(it)) {
             if self.failed.has(earlier) {
-                return Err(failed(format!("{key} starts after {earlier}, which has failed")));
+                let postponed = self.progress.postponed.clone().filter(|_| self.progress.failed.is_empty());
+                return Err(
+                    postponed.unwrap_or_else(|| failed(format!("{key} starts after {earlier}, which has failed")))
+                );
             }
             if self.setting.before.objects.contains_key(earlier) {
                 let service = InstanceService::new((link, control), earlier, &declared.spec, Some(&declared.spec));
                 let waited = service.wait_for_health().await;
-                waited.map_err(|error| failed(format!("{key} was not started: {}", error.message)))?;
+                waited.map_err(|error| match error.is_postponed() {
+                    true => error,
+                    false => failed(format!("{key} was not started: {}", error.message)),
+                })?;
             }
         }
         Ok(())
@@ -359,6 +432,9 @@ impl<'a> ApplyRun<'a> {
             _ => control.reporting(line, execute_past_profiles(&link.client, call, rewrites.len())).await,
         };
         let Err(error) = outcome else { return Ok(()) };
+        if error.status().is_some() && self.has_reached_goal(key, call, &error).await {
+            return Ok(());
+        }
         self.prepared
             .extend(rewrites.iter().filter(|_| error.status().is_some()).map(|edit| (key.clone(), edit.clone())));
         let cause = masking::without_secrets(error.to_string(), step.change.as_ref());
@@ -372,6 +448,18 @@ impl<'a> ApplyRun<'a> {
             self.progress.remarks.push(format!("if {key} hangs: {command}"));
         }
         Err(step_error(&error, format!("cannot {} {key}{on}: {cause}", call.verb)))
+    }
+
+    /// Whether somebody else has done what a refused call was for, as a server does that starts its instances after a boot.
+    async fn has_reached_goal(&self, key: &Key, call: &ApiCall, error: &ClientError) -> bool {
+        let goal = match call.verb {
+            "delete" => return error.status() == Some(404),
+            "start" | "unfreeze" => PowerState::Running,
+            "stop" => PowerState::Stopped,
+            "freeze" => PowerState::Frozen,
+            _ => return false,
+        };
+        self.read(key).await.is_ok_and(|answer| instance::power(&answer) == Some(goal))
     }
 
     fn finish(&mut self, step: &WriteStep<'_>) {

@@ -5,9 +5,10 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
+use super::checks::Prober;
 use parking_lot::Mutex;
 use seedbed_host::HostError;
-use seedbed_host::health::{CheckFailure, HealthState, HealthTracker};
+use seedbed_host::health::{CheckFailure, HealthState};
 use seedbed_kinds::instance::service::file_disks::{NEW_DISK, not_restorable, set_aside};
 use seedbed_kinds::instance::service::file_record::SyncRecord;
 use seedbed_kinds::instance::service::file_sync::FileSync;
@@ -27,7 +28,7 @@ use seedbed_kinds::instance::service::health::HealthCheck;
 use seedbed_kinds::instance::service::{FILES, files, output};
 use seedbed_model::{FieldPath, Key, Spec, decode};
 use seedbed_plan::FieldChange;
-use seedbed_target::{Outage, TargetError, TargetErrorKind};
+use seedbed_target::{Outage, TargetError, TargetErrorKind, WaitEnd};
 
 /// The process with which a server reads the files of an instance ends up to 20 s after its last use.
 const FILE_SERVER_IDLE: Duration = Duration::from_secs(22);
@@ -186,7 +187,7 @@ impl<'a> InstanceService<'a> {
     ) -> Result<(), TargetError> {
         let (key, files, held) = (self.guest.instance, files::of(self.spec), inventory.service(self.guest.instance));
         let Some(secrets) = self.secrets_if_running().await? else {
-            let mut record = ServiceRecord { awaits_health: false, ..held };
+            let mut record = ServiceRecord { awaits_health: false, is_new: false, ..held };
             record.files.deletable.retain(|path, _| files.contains_key(path));
             inventory.set_service(key, record);
             return Ok(());
@@ -201,7 +202,7 @@ impl<'a> InstanceService<'a> {
         if held.awaits_health {
             self.wait_for_health().await?;
         }
-        inventory.set_service(key, ServiceRecord { awaits_health: false, ..inventory.service(key) });
+        inventory.set_service(key, ServiceRecord { awaits_health: false, is_new: false, ..inventory.service(key) });
         Ok(())
     }
 
@@ -210,17 +211,31 @@ impl<'a> InstanceService<'a> {
         let Some(policy) = HealthCheck::of(self.spec).policy().ok().flatten() else { return Ok(()) };
         let Some(secrets) = self.secrets_if_running().await? else { return Ok(()) };
         let key = self.guest.instance;
-        let mut tracker = HealthTracker::new(policy.clone(), Instant::now());
-        let probing = async {
-            loop {
-                tracker.record(self.guest.probe(&policy.probe, policy.timeout).await, Instant::now());
-                match tracker.report().state {
-                    HealthState::Healthy => return Ok(()),
-                    HealthState::Unhealthy(failure) => return Err(failed(failed_check(key, &failure, &secrets))),
-                    HealthState::Starting => self.control.check_deadline(key)?,
-                }
-                self.pause_until(Instant::now() + tracker.pause()).await?;
+        // `None` for a healthy instance, and otherwise the pause before the next probe.
+        let (policy, secrets) = (&policy, &secrets);
+        let probe = move || async move {
+            let result = self.guest.probe(&policy.probe, policy.timeout).await;
+            let has_passed = result.is_ok();
+            let (report, pause) = self.control.checks.record(key, policy, result, Prober::Apply);
+            match report.state {
+                HealthState::Healthy if has_passed => Ok(None),
+                HealthState::Unhealthy(failure) if !has_passed => Err(failed(failed_check(key, &failure, secrets))),
+                _ => self.control.check_deadline(key).map(|()| Some(pause)),
             }
+        };
+        let probing = async {
+            let mut next = probe().await?;
+            if next.is_none() {
+                return Ok(());
+            }
+            let later_probes = async {
+                while let Some(pause) = next {
+                    self.pause_until(Instant::now() + pause).await?;
+                    next = probe().await?;
+                }
+                Ok(())
+            };
+            self.control.waiting(WaitEnd::OtherWork, &format!("the health check of {key}"), later_probes).await
         };
         self.control.reporting(format!("Waiting for the health check of {key}."), probing).await
     }

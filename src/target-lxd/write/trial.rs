@@ -23,7 +23,7 @@ use seedbed_kinds::instance::service::health::HealthCheck;
 use seedbed_kinds::instance::service::{FILES, HEALTH};
 use seedbed_model::{Desired, Key};
 use seedbed_plan::{Action, Plan, PlannedChange, TrialClock, TrialProgress, TrialReach, TrialStep, effective};
-use seedbed_target::TargetError;
+use seedbed_target::{TargetError, WaitEnd};
 
 /// How often the results of the probes are judged.
 const JUDGING_INTERVAL: Duration = Duration::from_millis(20);
@@ -100,7 +100,7 @@ pub async fn judge(
     let line = format!("Watching the health check of {}.", seedbed_plan::some_of(keys.iter().map(ToString::to_string)));
     tokio::select! {
         Err(outage) = probing => Err(outage),
-        verdict = control.reporting(line, judging) => verdict,
+        verdict = control.waiting(WaitEnd::Superseded, "the verdict of its trial", control.reporting(line, judging)) => verdict,
     }
 }
 

@@ -70,6 +70,7 @@ impl TrialToEnd<'_> {
     /// Rolls the apply back. Without a `cause`, it was cut off before its verdict, and may be tried again. Returns the notes too.
     pub async fn roll_back(&self, cause: Option<&str>) -> Result<(TrialRollback, Vec<Finding>), TargetError> {
         let (link, control) = self.server;
+        let _undoing = control.begin_undo();
         let snapshot = at_rest(link.snapshot().await?, link, control).await?;
         let mut inventory = Inventory::of(&snapshot)?;
         let stored = inventory.trial.get_or_insert_with(|| self.open.clone());

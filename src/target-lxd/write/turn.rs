@@ -9,7 +9,7 @@ use super::control::ApplyControl;
 use crate::paths;
 use seedbed_client::Client;
 use seedbed_model::Key;
-use seedbed_target::TargetError;
+use seedbed_target::{TargetError, WaitEnd};
 
 /// How long an instance may take to get an address again.
 const READY_MAX: Duration = Duration::from_secs(120);
@@ -34,7 +34,8 @@ pub async fn addresses(client: &Client, instance: &Key) -> Result<Vec<String>, T
 
 pub async fn wait_for_address(client: &Client, instance: &Key, control: &ApplyControl) -> Result<(), TargetError> {
     let line = format!("Waiting up to {} s for {instance} to get an address again.", READY_MAX.as_secs());
-    control.reporting(line, poll_address(client, instance, control)).await
+    let wait = control.reporting(line, poll_address(client, instance, control));
+    control.waiting(WaitEnd::Superseded, &format!("the address of {instance}"), wait).await
 }
 
 async fn poll_address(client: &Client, instance: &Key, control: &ApplyControl) -> Result<(), TargetError> {

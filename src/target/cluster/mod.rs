@@ -14,11 +14,13 @@ use futures_util::TryFutureExt as _;
 use futures_util::future::BoxFuture;
 
 use super::{Capability, OpenTrials, SecretsInPlan, Target, TargetCapabilities, TargetCore, TargetFuture, UndoneTrial};
+use crate::health::{HealthOrders, HealthResults};
 use seedbed_api::{ApplyReply, ApplyRequest, ClusterTime, ObjectsReply, PlanRequest, paths};
 use seedbed_client::{Client, Waited};
 use seedbed_manifest::Dialect;
 use seedbed_model::{Key, Revision, Timestamp};
 use seedbed_plan::Plan;
+use tokio::sync::watch;
 
 const CAPABILITIES: &[Capability] = &[
     Capability::WorksInBackground,
@@ -70,6 +72,14 @@ impl Target for Client {
     /// A commit is one request, which the cluster finishes without its client.
     fn interrupt(&self) -> BoxFuture<'_, ()> {
         Box::pin(async {})
+    }
+
+    fn watch_health<'a>(
+        &'a self,
+        _: watch::Receiver<HealthOrders>,
+        _: &'a watch::Sender<HealthResults>,
+    ) -> BoxFuture<'a, !> {
+        Box::pin(std::future::pending())
     }
 }
 

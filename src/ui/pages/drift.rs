@@ -102,17 +102,17 @@ fn card(visit: &Visit, drifted: &Drifted) -> Markup {
         @for item in &drifted.items.items {
             tr {
                 th scope="row" class="value" { (item.field) }
-                td class="value" { (clipped(&item.declared_text())) }
-                td class="value" { (clipped(&item.found_text())) }
-                td { @if let Some(since) = item.since { (time(&visit.display_time, since)) } }
-                td { (who(item.by.as_deref().unwrap_or_default())) }
+                td class="value" data-label="Declared" { (clipped(&item.declared_text())) }
+                td class="value" data-label="Found" { (clipped(&item.found_text())) }
+                td data-label="Since" { @if let Some(since) = item.since { (time(&visit.display_time, since)) } }
+                td data-label="By" { (who(item.by.as_deref().unwrap_or_default())) }
             }
         }
     };
     html! {
         article class="card" id=(paths::escape(key)) {
             div class="bar" { h2 { (object_link(key)) } (badge(if drifted.is_held { "held" } else { "drifted" })) }
-            (table(key, &["Field", "Declared", "Found", "Since", "By"], &rows))
+            div class="stacked" { (table(key, &["Field", "Declared", "Found", "Since", "By"], &rows)) }
             (drifted.items.rest("seedbed drift"))
             @if !is_edited {
                 p class="muted" { "Members repair their hosts by themselves, unless the object is held or its healing is off." }

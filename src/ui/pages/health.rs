@@ -7,7 +7,7 @@ use crate::budget::clipped;
 use crate::parts::{Tone, prose};
 use seedbed_api::ClusterMember;
 use seedbed_api::maintenance::RestartStatus;
-use seedbed_model::{OrderBy as _, plural, suggest};
+use seedbed_model::{Key, OrderBy as _, plural, suggest};
 use seedbed_status::{DisplayTime, StatusNotice, StatusView};
 
 /// Something that is wrong, in the words of `seedbed status`.
@@ -35,6 +35,11 @@ impl Concern {
         }
         concerns.order_by(|concern| concern.advice.is_empty());
         concerns
+    }
+
+    /// An object that somebody has changed since its last apply.
+    pub fn of_drift(key: &Key) -> Self {
+        Self::advised((format!("{key} has drifted."), "The page Drift shows how, and can put it back.".to_owned()))
     }
 
     /// A problem with one line of advice.

@@ -1,6 +1,6 @@
 //! The audit log and the history of applies as one timeline.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use maud::{Markup, html};
 use serde::Serialize;
@@ -13,7 +13,7 @@ use crate::visit::{Visit, typed};
 use seedbed_api::{ApiError, AuditRecord, paths};
 use seedbed_kinds::source::SourceStatus;
 use seedbed_kinds::webhook::WebhookStatus;
-use seedbed_model::{AuditedChange, Timestamp};
+use seedbed_model::{AuditedChange, Key, Timestamp};
 use seedbed_plan::{AppliedChange, FieldChange};
 
 /// The entries of the audit log that are read.
@@ -44,15 +44,24 @@ pub async fn timeline(visit: &Visit) -> Result<Page, ApiError> {
     let mut entries = merged(audit, &applies, object);
     filter(&mut entries, &visit.fields, Entry::words);
     let entries = Excerpt::paged(entries, &visit.fields, ENTRIES_MAX).map(Entry::shortened);
+    let present = present_objects(visit, &entries.items).await?;
     let lead = format!("Who changed {}, when and why.", if object.is_empty() { "what" } else { object });
     let body = html! {
         div class="bar" { (heading("History", &lead)) (search(visit)) }
         @if entries.total == 0 { (empty(visit, "Nothing has been changed yet.", "")) }
-        ol class="timeline" { @for entry in &entries.items { (entry.html(visit)) } }
+        ol class="timeline" { @for entry in &entries.items { (entry.html(visit, &present)) } }
         (entries.pager(&visit.fields, "newest first"))
         @if is_cut { p class="rest" { span { "Older entries are left out. To see them: " code { "seedbed audit" } } } }
     };
     Ok(Page::new("History", json!({"entries": entries, "older_left_out": is_cut}), body))
+}
+
+/// The objects of these entries that still exist under their names, and so have a page.
+async fn present_objects(visit: &Visit, entries: &[Entry]) -> Result<BTreeSet<String>, ApiError> {
+    let keys: Vec<Key> =
+        entries.iter().flat_map(|entry| &entry.changes).filter_map(|change| change.key.parse().ok()).collect();
+    let objects = if keys.is_empty() { Vec::new() } else { visit.backend.objects(keys).await?.objects };
+    Ok(objects.iter().map(|object| object.key.to_string()).collect())
 }
 
 /// Both lists as one, the newest first. An apply may be older than the entries that were read.
@@ -101,7 +110,7 @@ impl Entry {
         self
     }
 
-    fn html(&self, visit: &Visit) -> Markup {
+    fn html(&self, visit: &Visit, present: &BTreeSet<String>) -> Markup {
         html! {
             li id=(format!("r{}", self.revision)) class=[self.apply.is_some().then_some("card")] {
                 p class="muted" {
@@ -119,7 +128,8 @@ impl Entry {
                 }
                 @for change in &self.changes {
                     p {
-                        span class="verb" { (change.did) } " " (object_link(&change.key))
+                        span class="verb" { (change.did) } " "
+                        @if present.contains(&change.key) { (object_link(&change.key)) } @else { span class="key" { (change.key) } }
                         @if !change.member.is_empty() { " on " (change.member) }
                         " " span class="muted" { (clipped(&change.names.join(", "))) }
                     }

@@ -4,12 +4,14 @@ use maud::{Markup, html};
 use serde_json::json;
 
 use super::matrix::matrix;
+use super::states;
 use crate::layout::Page;
 use crate::links;
 use crate::parts::{Tone, badge, facts, heading, known};
 use crate::visit::Visit;
 use seedbed_api::{ApiError, ClusterMember, paths};
 use seedbed_model::{MemberName, OrderBy as _};
+use seedbed_status::RowStates;
 use seedbed_status::{Row, State, StatusView};
 
 /// The members, the worst first; none for a restricted visitor.
@@ -54,13 +56,15 @@ pub fn tile(view: &StatusView, member: &ClusterMember) -> Markup {
 pub async fn page(visit: &Visit, name: &str) -> Result<Page, ApiError> {
     let name = MemberName::from(name);
     let mut member: ClusterMember = visit.get(&paths::member(&name)).await?;
-    let view = StatusView::of(&visit.backend.objects(Vec::new()).await?, &[]);
+    let reply = visit.backend.objects(Vec::new()).await?;
+    let view = StatusView::of(&reply, &[]);
+    let states = RowStates::of(&reply, states::drifted(visit).await?);
     member.status = status(visit, &view, &member);
     if let Some(heard) = view.silent.get(&name) {
         member.message = format!("Silent for {}", visit.display_time.since(*heard));
     }
     let rows: Vec<&Row> = view.rows.iter().filter(|row| row.cells.contains_key(&name)).collect();
-    let (table, objects) = matrix(visit, rows, std::slice::from_ref(&name));
+    let (table, objects) = matrix(visit, rows, &states, std::slice::from_ref(&name));
     let details = facts(&[
         ("Address", member.url.clone()),
         ("Roles", member.roles.join(", ")),

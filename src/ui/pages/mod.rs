@@ -15,6 +15,7 @@ mod overview;
 mod plans;
 mod replicas;
 mod sources;
+mod states;
 mod terminal;
 mod upgrade;
 mod workloads;

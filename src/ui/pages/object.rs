@@ -5,8 +5,8 @@ use maud::{Markup, html};
 use serde::Serialize;
 use serde_json::json;
 
-use super::hosts;
 use super::instance::InstancePart;
+use super::{hosts, states};
 use crate::budget::{Excerpt, ROWS_MAX, clipped};
 use crate::layout::Page;
 use crate::links;
@@ -14,10 +14,12 @@ use crate::parts::{Tone, badge, facts, heading, prose, table, time};
 use crate::visit::Visit;
 use seedbed_api::paths::escape;
 use seedbed_api::{ApiError, DriftField, DriftReport};
+use seedbed_kinds::Resource as _;
 use seedbed_kinds::follow_up::InstanceTurn;
+use seedbed_kinds::hold::{self, Hold};
 use seedbed_model::{Key, MemberName, Object, OrderBy as _, Timestamp};
 use seedbed_plan::{ComparedField, compared_fields};
-use seedbed_status::{Cell, Row, State, StatusView};
+use seedbed_status::{Cell, Row, RowState, RowStates, State, StatusView};
 
 /// Each of them is asked.
 const MEMBERS_MAX: usize = 20;
@@ -41,7 +43,8 @@ struct OnMember {
 
 pub async fn page(visit: &Visit, key: &str) -> Result<Page, ApiError> {
     let key = key.parse::<Key>().map_err(|error| ApiError::not_found(error.to_string()))?;
-    let mut reply = visit.backend.objects(vec![key.clone()]).await?;
+    let its_hold = Hold::key(&hold::name_of(&key));
+    let mut reply = visit.backend.objects(vec![key.clone(), its_hold]).await?;
     // Whether a rollout has stopped depends on its other objects.
     if reply.objects.iter().any(|it| it.management.waves.is_some() || InstanceTurn::of(&it.spec).is_some()) {
         reply = visit.backend.objects(Vec::new()).await?;
@@ -68,7 +71,24 @@ pub async fn page(visit: &Visit, key: &str) -> Result<Page, ApiError> {
         queries.push(measure(visit, &key, member));
     }
     let (_, instance) = join(join_all(queries), InstancePart::read(visit, (object, row), &view.members)).await;
-    Ok(render(visit, (object, row, instance.as_ref()), &members, &report.unwrap_or_default()))
+    let report = report.unwrap_or_default();
+    let edited = report.drift.iter().filter(|item| !matches!(item.field, DriftField::Host(_)));
+    let state = RowStates::of(&reply, edited.map(|item| item.key.clone()).collect()).state(row);
+    let secrets = reply.hidden.get(&key.to_string()).map(Vec::as_slice).unwrap_or_default();
+    // An instance has its hold among its controls.
+    let holds = if instance.is_some() { Markup::default() } else { states::holds(visit, &view) };
+    let shown = ShownObject { object, row, state, instance: instance.as_ref(), secrets, holds };
+    Ok(render(visit, shown, &members, &report))
+}
+
+struct ShownObject<'a> {
+    object: &'a Object,
+    row: &'a Row,
+    state: RowState,
+    instance: Option<&'a InstancePart>,
+    /// The keys whose values are left out.
+    secrets: &'a [String],
+    holds: Markup,
 }
 
 async fn measure(visit: &Visit, key: &Key, on: &mut OnMember) {
@@ -77,12 +97,8 @@ async fn measure(visit: &Visit, key: &Key, on: &mut OnMember) {
     }
 }
 
-fn render(
-    visit: &Visit,
-    (object, row, instance): (&Object, &Row, Option<&InstancePart>),
-    members: &Excerpt<OnMember>,
-    report: &DriftReport,
-) -> Page {
+fn render(visit: &Visit, shown: ShownObject<'_>, members: &Excerpt<OnMember>, report: &DriftReport) -> Page {
+    let ShownObject { object, row, state, instance, secrets, holds } = shown;
     let key = object.key.to_string();
     let has_drifted =
         |field: &ComparedField| report.drift.iter().any(|item| item.field == DriftField::Value(field.path.clone()));
@@ -97,13 +113,17 @@ fn render(
                 td class="value" { (value(field.stored.as_deref())) @if has_drifted(field) { " " (badge("drifted")) } }
             }
         }
+        @for name in secrets.iter().take(ROWS_MAX) {
+            tr { th scope="row" class="value" { (name) } td class="value" colspan="2" { "(secret)" } }
+        }
     };
     let own = html! { @for member in &members.items { (member_row(visit, member)) } };
     let body = html! {
-        div class="bar" { (heading(&key, &clipped(object.spec.text("description")))) (badge(instance.map_or(row.status(), |it| it.status(row)))) }
+        div class="bar" { (heading(&key, &clipped(object.spec.text("description")))) (badge(instance.filter(|_| state.is_well()).map_or(state.word(), |it| it.status(row)))) }
         @for unknown in report.unknown.iter().filter(|unknown| unknown.is_of_object()) {
             p class="card note unknown" { "Unknown: " (unknown.why) }
         }
+        (holds)
         div class="card" { (details(visit, object)) }
         @if let Some(instance) = instance { (instance.html(visit, object)) }
         @if members.total > 0 {
@@ -113,7 +133,7 @@ fn render(
                 (members.pager(&visit.fields, "worst first"))
             }
         }
-        @if fields.total > 0 {
+        @if fields.total > 0 || !secrets.is_empty() {
             section {
                 h2 { "For the whole cluster" }
                 (table("Fields", &columns(visit, &["Field", DECLARED, "Stored"]), &shared))

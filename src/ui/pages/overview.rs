@@ -1,20 +1,23 @@
 //! The first page: health, what needs a person, the members, and every object on every member.
 
+use std::collections::BTreeSet;
+
 use maud::html;
 use serde_json::json;
 
 use super::health::{Concern, sentence};
 use super::matrix::matrix;
-use super::{backups, confirmation, kept, members, replicas};
+use super::{backups, confirmation, kept, members, replicas, states};
 use crate::budget::Excerpt;
 use crate::layout::Page;
 use crate::visit::Visit;
 use seedbed_api::maintenance::{RestartStatus, UpgradeStatus};
 use seedbed_api::replication::ReplicationOverview;
 use seedbed_api::{ApiError, ClusterMember, paths};
-use seedbed_status::StatusView;
+use seedbed_model::Key;
 use seedbed_status::backups::BackupOverview;
 use seedbed_status::replicas::{is_in_use, problems};
+use seedbed_status::{RowStates, StatusView};
 
 const CONCERNS_MAX: usize = 8;
 const TILES_MAX: usize = 12;
@@ -27,17 +30,27 @@ pub async fn page(visit: &Visit) -> Result<Page, ApiError> {
     let replicas = if has_replicas { visit.get(paths::FAILOVER).await? } else { ReplicationOverview::default() };
     let members = members::all(visit, &view).await?;
     let restart = if visit.may_act() { visit.get::<UpgradeStatus>(paths::UPGRADE).await?.restart } else { None };
-    Ok(render(visit, (&view, &backups, &replicas), members, restart.as_ref()))
+    let drifted = states::drifted(visit).await?;
+    let states = RowStates::of(&reply, drifted.clone());
+    Ok(render(visit, ClusterOverview { view, states, drifted, backups, replicas, members, restart }))
 }
 
-fn render(
-    visit: &Visit,
-    (view, backups, replicas): (&StatusView, &BackupOverview, &ReplicationOverview),
+struct ClusterOverview {
+    view: StatusView,
+    states: RowStates,
+    drifted: BTreeSet<Key>,
+    backups: BackupOverview,
+    replicas: ReplicationOverview,
     members: Vec<ClusterMember>,
-    restart: Option<&RestartStatus>,
-) -> Page {
+    restart: Option<RestartStatus>,
+}
+
+fn render(visit: &Visit, overview: ClusterOverview) -> Page {
+    let ClusterOverview { view, states, drifted, backups, replicas, members, restart } = overview;
+    let (view, backups, replicas, restart) = (&view, &backups, &replicas, restart.as_ref());
     let mut concerns = Concern::of_maintenance(&members, restart);
     concerns.extend(Concern::all(view, &visit.display_time));
+    concerns.extend(drifted.iter().map(Concern::of_drift));
     concerns.extend(backups.problems(&visit.display_time).into_iter().chain(problems(replicas)).map(Concern::advised));
     let (mut concerns, tiles) = (Excerpt::first(concerns, CONCERNS_MAX), Excerpt::first(members, TILES_MAX));
     if !visit.is_administrator() {
@@ -46,9 +59,10 @@ fn render(
     let pending = confirmation::pending(view);
     let count = concerns.total + usize::from(pending.is_some());
     let (tone, health) = sentence(view, count, restart);
-    let (table, objects) = matrix(visit, view.rows.iter().collect(), &view.members);
+    let (table, objects) = matrix(visit, view.rows.iter().collect(), &states, &view.members);
+    let summary = view.summary_of(view.rows.len(), &states);
     let body = html! {
-        div class=(format!("heading hero {}", tone.class())) { h1 aria-live="polite" { (health) } p { (view.summary()) } }
+        div class=(format!("heading hero {}", tone.class())) { h1 aria-live="polite" { (health) } p { (summary) } }
         section {
             @if count > 0 {
                 h2 { "Needs attention" }
@@ -56,6 +70,7 @@ fn render(
                 @for concern in &concerns.items { (concern.html()) }
                 (concerns.rest("seedbed status"))
             }
+            (states::holds(visit, view))
         }
         section {
             @if tiles.total > 0 {
@@ -71,7 +86,7 @@ fn render(
     };
     let mut data = json!({
         "health": health,
-        "summary": view.summary(),
+        "summary": summary,
         "revision": view.revision,
         "pending": pending,
         "concerns": concerns,

@@ -53,11 +53,33 @@ fn keys_work_and_typing_survives_a_change(lab: &Lab, browser: &mut Browser) {
     browser.wait("document.activeElement.textContent == 'profile/late'");
 }
 
+/// The overview has the counts and the notices of `status`.
+fn the_overview_agrees_with_status(lab: &Lab, browser: &mut Browser, parts: &[&str]) {
+    let status = sh(lab, "seedbed status 2>&1 || true");
+    let counts = status.lines().find(|line| line.contains(" objects: ")).and_then(|line| line.split(" · ").next());
+    browser.open("/ui/");
+    browser.sees(counts.expect("the summary of status"));
+    for part in parts {
+        assert!(status.contains(part), "{status}");
+        browser.sees(part);
+    }
+    assert_eq!(browser.value("document.querySelector('.hero').classList.contains('good')"), false);
+}
+
 fn drift_is_resolved(lab: &Lab, browser: &mut Browser) {
+    the_overview_agrees_with_status(lab, browser, &["1 drifted"]);
     browser.open("/ui/drift");
     browser.fill("reason", "load test");
     browser.click("Hold");
     assert!(sh(lab, "seedbed hold list").contains("load test"));
+    the_overview_agrees_with_status(lab, browser, &["1 drifted", "profile/web is held until"]);
+    browser.open("/ui/objects/profile/web");
+    browser.sees("profile/web is held until");
+    browser.open("/ui/drift");
+    browser.screen(390, "light");
+    let found = "document.querySelector('[data-label=By]').getBoundingClientRect().right <= innerWidth";
+    assert_eq!(browser.value(found), true);
+    browser.screen(1200, "light");
     browser.click("Release");
     sh(lab, "seedbed profile set web limits.cpu=6");
     browser.click("Put back");

@@ -40,7 +40,7 @@ pub fn a_source_shows_its_commit_its_health_and_its_waves(lab: &Lab, browser: &m
     browser.sees("Move the database to <b>port 5433</b>");
     browser.sees("1 of 3 failed instance/db 2 of 3 held back instance/app-1 3 of 3 held back instance/app-2");
     browser.sees("2 held back, 1 failing");
-    browser.sees("instance/app-1 Created held back");
+    browser.sees("instance/app-1 Held back held back");
     browser.sees("It owns 3 objects, and 1 is failing.");
     browser.sees("Sync Ready");
     browser.wait(&format!("{BADGE} == 'Degraded'"));

@@ -14,7 +14,7 @@ from lab.servers import HERE
 
 SERVERS = ["lxd", "incus", "incus7", "incus-newest", "members"]
 SESSIONS = {"commits": "session", "rollbacks": "rollbacks", "trials": "trials"}
-SESSIONS |= {"secrets": "secrets", "last-files": "last_files"}
+SESSIONS |= {"secrets": "secrets", "last-files": "last_files", "promotion": "promotion"}
 
 
 def parse_options() -> argparse.Namespace:

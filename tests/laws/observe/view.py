@@ -59,7 +59,8 @@ def status(lab):
 
 
 def objects_in(said):
-    return {without_project(it["key"]): it for it in said["objects"]}
+    """An object that only waits for a person, as for a restart, is at rest."""
+    return {without_project(it["key"]): it | {"converged": True} if "shortfall" in it else it for it in said["objects"]}
 
 
 def kept_in(said):

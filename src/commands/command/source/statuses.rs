@@ -13,12 +13,13 @@ use seedbed_terminal::failure::Failure;
 const OFF: &str = "off";
 
 /// Each key with its option.
-const OPTIONS: [(&str, &str); 7] = [
+const OPTIONS: [(&str, &str); 8] = [
     (forge::PRODUCT, "--status"),
     (forge::API_TOKEN, "--status-token"),
     (forge::CONTEXT, "--status-context"),
     (forge::AFTER, "--status-after"),
     (forge::REQUIRES, "--status-requires"),
+    (forge::LINK, "--status-url"),
     (forge::API, "--status-api"),
     (forge::API_AUTHORITIES, "--status-ca"),
 ];
@@ -42,6 +43,9 @@ pub struct CommitStatusArgs {
     /// Apply only commits on which this status is a success, as in seedbed/staging@bot; may be given several times
     #[arg(long, value_name = "CONTEXT[@AUTHOR]")]
     status_requires: Vec<String>,
+    /// The page that each status links to; for a controller, the default is that of --page
+    #[arg(long, value_name = "URL")]
+    status_url: Option<String>,
     /// The root of the API, if it is not at the usual place for the repository
     #[arg(long, value_name = "URL")]
     status_api: Option<String>,
@@ -53,7 +57,7 @@ pub struct CommitStatusArgs {
 impl CommitStatusArgs {
     /// Whether they have a setting that several sites cannot share.
     pub fn is_of_one_site(&self) -> bool {
-        self.status_context.is_some() || !self.status_requires.is_empty()
+        self.status_context.is_some()
     }
 
     /// The keys of a source that the options set.
@@ -66,6 +70,7 @@ impl CommitStatusArgs {
             (forge::CONTEXT, self.status_context.clone()),
             (forge::AFTER, self.status_after.clone()),
             (forge::REQUIRES, requires),
+            (forge::LINK, self.status_url.clone()),
             (forge::API, self.status_api.clone()),
             (forge::API_AUTHORITIES, authorities),
         ];

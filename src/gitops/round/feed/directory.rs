@@ -17,6 +17,10 @@ pub struct DirectoryFeed {
     /// `None` while it is unknown which files a site has.
     manifests: Option<Follower>,
     content: FollowedContent,
+    /// The digest of the files of the running round.
+    offered: Option<Digest>,
+    /// Follows the same files during that round.
+    lookout: Option<Follower>,
 }
 
 enum FollowedContent {
@@ -42,12 +46,24 @@ impl DirectoryFeed {
                 let known = of_manifests_alone(&loader, known).await;
                 let reads_only_edits = settings.abilities.tracks_drift && !loader.rules.prunes();
                 let manifests = loader.follower(timing, known).reading_only_edits(reads_only_edits);
-                Self { timing, manifests: Some(manifests), content: FollowedContent::Given(loader) }
+                Self {
+                    timing,
+                    manifests: Some(manifests),
+                    content: FollowedContent::Given(loader),
+                    offered: None,
+                    lookout: None,
+                }
             }
             SetDefinition::Site { root, name } => {
                 let follower = root.loader_of_file().follower(timing, None);
                 let site = FollowedSite { root, name, follower, declared: None };
-                Self { timing, manifests: None, content: FollowedContent::Site(Box::new(site)) }
+                Self {
+                    timing,
+                    manifests: None,
+                    content: FollowedContent::Site(Box::new(site)),
+                    offered: None,
+                    lookout: None,
+                }
             }
         }
     }
@@ -65,6 +81,14 @@ impl DirectoryFeed {
         }
     }
 
+    /// During a round, waits until the files have settled as another set. Cancel-safe.
+    pub async fn next_set(&mut self) {
+        if self.lookout.is_none() {
+            self.lookout = self.manifests.as_ref().map(|manifests| manifests.twin(self.offered.clone()));
+        }
+        while !matches!(next_of(self.lookout.as_mut()).await, FollowerEvent::Load(_)) {}
+    }
+
     pub fn read_manifests(&mut self, event: FollowerEvent) -> FeedEvent {
         let is_unsettled = self.manifests.as_ref().is_some_and(Follower::is_unsettled);
         match event {
@@ -76,6 +100,7 @@ impl DirectoryFeed {
     }
 
     fn offer(&mut self, tree: Tree) -> FeedEvent {
+        self.offered = Some(tree.digest.clone());
         let files = match &self.content {
             FollowedContent::Given(loader) => Ok(SetFiles::given(loader.clone(), tree)),
             FollowedContent::Site(followed) => match &followed.declared {
@@ -134,6 +159,7 @@ impl DirectoryFeed {
     }
 
     pub fn took(&mut self, verdict: Verdict) {
+        self.lookout = None;
         if let Some(manifests) = &mut self.manifests {
             manifests.took(verdict);
         }

@@ -6,11 +6,13 @@ use futures_util::future::BoxFuture;
 use tokio::time::{Instant, sleep_until};
 
 use super::{FeedEvent, MissingSet, OfferedSet};
-use crate::forge::{ChosenCommit, CommitGate, GateNote};
+use crate::forge::{self, ChosenCommit, CommitGate, GateNote};
 use crate::git::{Checkout, GitError};
 use crate::retry::retry_delay;
-use crate::round::host::{FetchedCommit, LoopHost, LoopSettings};
+use crate::round::host::{LoopHost, LoopSettings, OriginOpener};
+use crate::site::DefinitionFailure;
 use crate::tree::{Digest, GitLock};
+use seedbed_kinds::source::commits::CommitSummary;
 use seedbed_kinds::source::{Reason, ReasonDetail, SourceState};
 use seedbed_target::Verdict;
 
@@ -21,7 +23,11 @@ const SLOW_AFTER: Duration = Duration::from_secs(5);
 const POLLED_COMMITS: usize = 5;
 const ALL_COMMITS_INTERVAL: Duration = Duration::from_secs(300);
 
+/// The result of a fetch, with the summary of its commit unless that is known.
+pub type FetchedCommit = Result<(ChosenCommit, Option<CommitSummary>), GitError>;
+
 pub struct RepositoryFeed {
+    origin: OriginOpener,
     interval: Duration,
     /// The running fetch, which outlives a cancelled wait.
     fetch: Option<BoxFuture<'static, FetchedCommit>>,
@@ -51,11 +57,13 @@ pub struct RepositoryFeed {
     pub gate_remark: Option<String>,
     /// The commit that the last result is about.
     pub subject: Option<String>,
+    /// That of the last commit that was checked out.
+    pub summary: Option<CommitSummary>,
 }
 
 impl RepositoryFeed {
     /// `known` is the commit that is applied already, or empty.
-    pub fn new(settings: &LoopSettings, known: String, gate: Option<CommitGate>) -> Self {
+    pub fn new(origin: OriginOpener, settings: &LoopSettings, known: String, gate: Option<CommitGate>) -> Self {
         Self {
             interval: settings.interval,
             fetch: None,
@@ -73,19 +81,46 @@ impl RepositoryFeed {
             all_commits_due: Instant::now(),
             gate_remark: None,
             subject: None,
+            summary: None,
+            origin,
         }
     }
 
-    pub fn begin_if_due(&mut self, host: &impl LoopHost) {
-        if self.fetch.is_none() && self.at <= Instant::now() {
-            self.answered = host.requested();
-            self.at = Instant::now();
-            self.fetch = Some(host.fetch(self.next_gate()));
+    pub fn begin_if_due(&mut self, requested: u64) {
+        if self.fetch.is_some() || self.at > Instant::now() {
+            return;
+        }
+        self.answered = requested;
+        self.at = Instant::now();
+        let origin = (self.origin)();
+        let gate = self.next_gate();
+        let known = self.summary.as_ref().map(|summary| summary.hash.clone());
+        self.fetch = Some(Box::pin(async move {
+            let origin = origin.await?;
+            let chosen = forge::fetch(&origin, gate).await?;
+            let summary = match chosen.checkout.as_ref().filter(|checkout| Some(&checkout.commit) != known.as_ref()) {
+                Some(checkout) => origin.summary(&checkout.commit).await,
+                None => None,
+            };
+            Ok((chosen, summary))
+        }));
+    }
+
+    /// Polls during a round, until a fetch brings another commit than that of the round. Cancel-safe.
+    pub async fn next_commit(&mut self, requested: u64) -> FetchedCommit {
+        loop {
+            self.begin_if_due(requested);
+            let Some(fetched) = self.wait().await else { continue };
+            let checkout = fetched.as_ref().ok().and_then(|(chosen, _)| chosen.checkout.as_ref());
+            if checkout.is_some_and(|checkout| checkout.commit != self.commit) {
+                return fetched;
+            }
+            self.schedule(false);
         }
     }
 
     fn next_gate(&mut self) -> Option<CommitGate> {
-        let mut gate = self.gate.clone()?;
+        let mut gate = CommitGate { last: self.admitted()?.to_owned(), ..self.gate.clone()? };
         // A commit that waits for a window, for example, must not be lost behind newer ones.
         let is_offer_open = !self.commit.is_empty() && self.commit != gate.last;
         if !self.is_requested && !is_offer_open && self.at < self.all_commits_due {
@@ -114,7 +149,10 @@ impl RepositoryFeed {
 
     pub async fn read(&mut self, fetched: FetchedCommit, host: &impl LoopHost, is_needed: bool) -> FeedEvent {
         let ChosenCommit { checkout, note } = match fetched {
-            Ok(chosen) => chosen,
+            Ok((chosen, summary)) => {
+                self.summary = summary.or(self.summary.take());
+                chosen
+            }
             Err(error) => {
                 self.subject = commit_of(&error);
                 self.gate_remark = None;
@@ -153,7 +191,14 @@ impl RepositoryFeed {
                 self.digest = Some(files.tree.digest.clone());
                 self.is_requested = false;
                 self.has_failed = false;
+                self.at = Instant::now() + self.interval;
                 FeedEvent::Set(Box::new(OfferedSet { files, commit }))
+            }
+            // The commit that adds a site has to pass the gate like any other.
+            Err(DefinitionFailure::Invalid { .. }) if self.digest.is_none() && self.gate_remark.is_some() => {
+                self.subject = None;
+                self.is_requested = false;
+                self.fail(awaiting_gate(), false)
             }
             // Only this loop writes to the checkout, so a set that keeps changing counts as missing.
             Err(failure) => {
@@ -177,8 +222,7 @@ impl RepositoryFeed {
             return missing(Reason::FetchFailed, "the gate is closed".to_owned());
         }
         if last.is_empty() {
-            let waiting = missing(Reason::Progressing, "no commit has passed the gate yet".to_owned());
-            return MissingSet { detail: Some(ReasonDetail::AwaitsGate), ..waiting };
+            return awaiting_gate();
         }
         let short = last.get(..12).unwrap_or(last);
         missing(
@@ -206,11 +250,23 @@ impl RepositoryFeed {
     fn schedule(&mut self, is_retry: bool) {
         self.failures = if is_retry { self.failures.saturating_add(1) } else { 0 };
         let wait = if is_retry { retry_delay(self.failures, self.interval) } else { self.interval };
-        self.at = if std::mem::take(&mut self.is_outdated) { Instant::now() } else { Instant::now() + wait };
+        let is_outdated = self.fetch.is_none() && std::mem::take(&mut self.is_outdated);
+        self.at = if is_outdated { Instant::now() } else { Instant::now() + wait };
     }
 
     pub fn distrust_running_fetch(&mut self) {
         self.is_outdated = self.fetch.is_some();
+    }
+
+    pub fn fetch_now(&mut self) {
+        self.distrust_running_fetch();
+        if self.fetch.is_none() {
+            self.at = Instant::now();
+        }
+    }
+
+    pub fn is_fetching(&self) -> bool {
+        self.fetch.is_some()
     }
 
     pub fn request_round(&mut self) {
@@ -231,6 +287,12 @@ fn commit_of(error: &GitError) -> Option<String> {
         GitError::Unsigned { commit, .. } | GitError::Unusable { commit, .. } => Some(commit.clone()),
         GitError::Fetch { .. } | GitError::Ambiguous { .. } | GitError::Disk { .. } => None,
     }
+}
+
+fn awaiting_gate() -> MissingSet {
+    let message = "no commit has passed the gate yet".to_owned();
+    let waiting = MissingSet::new(SourceState::Reconciling, Reason::Progressing, message);
+    MissingSet { detail: Some(ReasonDetail::AwaitsGate), ..waiting }
 }
 
 fn of_error(error: &GitError) -> MissingSet {

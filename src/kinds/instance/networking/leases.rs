@@ -1,21 +1,64 @@
 //! The IPv4 addresses that a guest leases from the DHCP server of its bridge. Pure.
 //!
-//! LXD and Incus do not tell a running guest that its lease is outdated, so it keeps the address until it renews the lease.
-//! They do announce a new IPv6 prefix, and restart the link for a new IPv6 address.
+//! No server tells a running guest that its lease is outdated, so it keeps the address until it renews the lease.
+//! LXD and Incus do announce a new IPv6 prefix, and restart the link for a new IPv6 address.
 
 use std::collections::BTreeMap;
 
+use data_encoding::HEXLOWER;
+use serde::{Deserialize, Serialize};
+use serde_json::json;
+use sha2::{Digest as _, Sha256};
+
 use crate::instance::{effective, expanded};
-use seedbed_model::{ClusterState, FieldPath, Key};
+use seedbed_model::{ClusterState, FieldPath, Key, Spec};
 
 const ADDRESS: &str = "ipv4.address";
 
 /// What decides the lease of one interface.
+#[derive(Serialize)]
 struct LeaseTerms {
     bridge: Key,
     /// The address of the bridge, with the length of its prefix.
     gateway: String,
     fixed_address: Option<String>,
+}
+
+/// The digests of the terms of an instance of a Seedbed cluster, once an apply has changed those while it ran. Its member compares
+/// the [mark](Self::mark) with the one that the instance was started with.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(default)]
+pub struct LeaseDigests {
+    /// Before the first such apply.
+    first: String,
+    /// After the last one.
+    last: String,
+}
+
+impl LeaseDigests {
+    /// The field of a spec.
+    pub const FIELD: &str = "leases";
+
+    /// Whether no apply has changed the terms.
+    pub fn is_empty(&self) -> bool {
+        self.first.is_empty()
+    }
+
+    /// Empty for the first terms, so that an instance which has kept its lease needs no restart when they return.
+    pub fn mark(&self) -> String {
+        if self.first == self.last { String::new() } else { self.last.clone() }
+    }
+
+    /// Records in the spec of an instance that its terms change.
+    pub fn record(spec: &mut Spec, instance: &Key, before: &ClusterState, after: &ClusterState) {
+        let stored = spec.0.get(Self::FIELD).and_then(|value| Self::deserialize(value).ok());
+        let first = stored.map_or_else(|| digest(instance, before), |stored| stored.first);
+        spec.0.insert(Self::FIELD.to_owned(), json!(Self { first, last: digest(instance, after) }));
+    }
+}
+
+fn digest(instance: &Key, state: &ClusterState) -> String {
+    HEXLOWER.encode(&Sha256::digest(json!(terms(instance, state)).to_string())[..8])
 }
 
 /// Whether an instance that runs on from `before` to `after` is left with an outdated address or gateway.

@@ -382,4 +382,10 @@ pub(super) const OF_OBJECTS: &[Rule] = &[
         "an ACL rule that never matches",
         "The order of rules does not matter: those that drop or reject go before those that allow. Packets that no rule matches are rejected by default, so an ACL needs no final rule for them.",
     ),
+    rule(
+        Code::LeftOver,
+        "an object that has left the files of a source that does not prune",
+        "The object stays as it is, and keeps its addresses and ports. Delete it by hand, or set `prune: true` for its site. To keep it without an owner: seedbed adopt --release KEY.",
+    )
+    .mandatory(),
 ];

@@ -3,7 +3,7 @@
 use super::diagnosis::{CheckSeverity, Diagnosis};
 use crate::session::Session;
 use seedbed_kinds::source::{Reason, SourceState};
-use seedbed_model::{HintReader, suggest};
+use seedbed_model::{HintReader, Key, suggest};
 use seedbed_status::StatusView;
 use seedbed_target::TargetError;
 use seedbed_target::{StoredSource, Target};
@@ -31,7 +31,10 @@ pub async fn examine(session: &Session) -> Vec<Diagnosis> {
 }
 
 async fn of_objects(target: &dyn Target) -> Result<Vec<Diagnosis>, TargetError> {
-    let view = StatusView::of(&target.read(&[]).await?, &[]);
+    let stored = target.read(&[]).await?;
+    let keys: Vec<Key> = stored.objects.iter().map(|object| object.key.clone()).collect();
+    // The reports of the controllers have the results of the health checks.
+    let view = StatusView::of(&target.with_sources(stored, &[]).await?, &keys);
     let client = target.client_program();
     let mut all = Vec::new();
     for member in &view.offline {

@@ -32,18 +32,21 @@ fn named(entry: &Value) -> &[Value] {
     entry["objects"].as_array().map(Vec::as_slice).unwrap_or_default()
 }
 
-/// The subject of an entry's commit, if the source still has it.
-fn subject<'a>(entry: &Value, commits: &'a [CommitSummary]) -> Option<&'a str> {
-    let commit = commits.iter().find(|commit| commit_name(&commit.hash) == text(entry, "reason"))?;
-    Some(&commit.subject)
+/// The name of an entry's set, and the author and the subject of its commit. An earlier release has stored only the name.
+fn described<'a>(entry: &'a Value, commits: &'a [CommitSummary]) -> (&'a str, &'a str) {
+    let reason = text(entry, "reason");
+    let stored =
+        || commits.iter().find(|commit| commit_name(&commit.hash) == reason).map(|commit| commit.subject.as_str());
+    reason.split_once(" by ").unwrap_or_else(|| (reason, stored().unwrap_or_default()))
 }
 
 pub fn section(visit: &Visit, applies: &Excerpt<Value>, commits: &[CommitSummary]) -> Markup {
     let rows = html! {
         @for entry in &applies.items {
             tr {
-                th scope="row" { (text(entry, "reason")) }
-                td { (subject(entry, commits).unwrap_or_default()) }
+                @let (set, subject) = described(entry, commits);
+                th scope="row" { (set) }
+                td { (subject) }
                 td { (time(&visit.display_time, timestamp(text(entry, "at")))) }
                 td { @if text(entry, "why").is_empty() { "applied" } @else { (text(entry, "why")) } }
                 td { a href=(links::item("history", &entry["revision"].to_string())) { (changes(entry)) } }

@@ -10,6 +10,7 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::matrix::matrix;
+use super::states;
 use crate::budget::{Excerpt, clipped};
 use crate::layout::Page;
 use crate::links;
@@ -18,8 +19,9 @@ use crate::visit::{Visit, typed};
 use seedbed_api::ApiError;
 use seedbed_api::paths::{HISTORY, escape};
 use seedbed_kinds::source::commits::CommitSummary;
-use seedbed_kinds::source::{ReasonDetail, SourceSpec, SourceStatus};
+use seedbed_kinds::source::{Reason, ReasonDetail, SourceSpec, SourceState, SourceStatus};
 use seedbed_model::{Finding, Key, OrderBy as _, Timestamp, suggest};
+use seedbed_status::RowStates;
 use seedbed_status::source_health::{SourceHealth, SourceObjects};
 
 const SOURCES_MAX: usize = 25;
@@ -85,7 +87,8 @@ pub async fn page(visit: &Visit, name: &str) -> Result<Page, ApiError> {
     let owned = owned(visit).await?;
     let (source, own) = (read(visit, listed, &owned).await?, owned.by(name));
     let rollouts = rollout::all(&own);
-    let (table, objects) = matrix(visit, own.iter().map(|(_, row)| *row).collect(), &owned.view.members);
+    let states = RowStates::of(&owned.reply, states::drifted(visit).await?);
+    let (table, objects) = matrix(visit, own.iter().map(|(_, row)| *row).collect(), &states, &owned.view.members);
     let title = format!("source/{name}");
     let body = html! {
         div class="bar" { (heading(&title, &source.health.sentence())) (badge(source.word())) }
@@ -125,26 +128,29 @@ fn summary(visit: &Visit, source: &Shown) -> Markup {
         ("From", source.origin.clone()),
         ("Commit", if is_described { String::new() } else { status.commit.chars().take(12).collect() }),
         ("Read by", status.reader.clone()),
-        ("Last applied", when(status.last_success)),
+        ("In force since", when(status.last_success)),
         ("Suspended until", when(source.suspended_until)),
     ]);
-    let sync = button(if source.needs_retry() { "Check for changes" } else { "Sync now" });
+    let needs_edit = status.state == SourceState::Stalled && status.reason == Reason::Invalid;
+    let sync = button(if source.needs_retry() || needs_edit { "Check for changes" } else { "Sync now" });
     let suspend = html! { (duration()) (button("Suspend")) };
     html! {
         p { (prose(&clipped(&status.message))) }
         div class="value" {
             @for finding in &source.findings.items {
                 p { @if let Some(place) = &finding.place { (place.file) ":" (place.line) ": " } (prose(&clipped(&finding.message))) }
+                @for help in &finding.help { p class="advice" { (prose(&clipped(help))) } }
             }
         }
         (source.findings.rest(&suggest!("source show {}", source.name).plain()))
+        @if needs_edit { p class="advice" { "Correct the manifests. The source reads them again by itself." } }
         div { @for commit in &source.commits { (commit_line(visit, commit, commit.hash == status.commit)) } }
         (details)
         div class="actions" {
             @if source.suspended_until.is_some() { (action(visit, "resume", &named, &button("Resume"))) }
             @else {
                 (action(visit, "sync", &named, &sync))
-                (action(visit, "suspend", &named, &suspend))
+                @if !needs_edit { (action(visit, "suspend", &named, &suspend)) }
                 @if source.needs_retry() { (action(visit, "retry", &named, &button("Retry"))) }
             }
         }
