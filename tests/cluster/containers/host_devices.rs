@@ -15,7 +15,7 @@ fn a_user_of_the_machine_is_a_user_of_the_container() {
         run(lab, &format!("config device add c1 home disk source={} path=/srv", home.display()));
         refused(lab, "config set c1 raw.idmap='both 1500'", "line 1");
         run(lab, &format!("config set c1 raw.idmap=\"$(cat {})\"", lab.write("map", "uid 1500 1000\ngid 1600 1000")));
-        assert!(lab.nodes[0].run_ok(&["status"]).contains("a restart is needed for raw.idmap"));
+        assert!(lab.nodes[0].run_exit(&["status"], 4).contains("a restart is needed for raw.idmap"));
         run(lab, "restart --force c1");
         run(lab, "exec c1 --user 1000 --group 1000 -- busybox touch /srv/written");
         for path in ["srv", "user"] {

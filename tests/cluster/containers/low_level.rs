@@ -9,8 +9,9 @@ fn owner_of_init(lab: &Lab, name: &str) -> u32 {
     std::fs::metadata(format!("/proc/{}", init_of(lab, name))).expect("it runs").uid()
 }
 
+/// The status while an instance needs a restart.
 fn status(lab: &Lab) -> String {
-    lab.nodes[0].run_ok(&["status"])
+    lab.nodes[0].run_exit(&["status"], 4)
 }
 
 /// Whether a container may open a character device of which it makes a node itself.
@@ -70,7 +71,7 @@ fn the_options_of_a_start_take_effect_with_the_next_one() {
         run(lab, "restart --force c1");
         let seen = sh(lab, "c1", "cat /proc/1/limits /proc/1/environ /proc/sys/net/ipv4/ip_default_ttl");
         assert!(seen.contains(" 3000 ") && seen.contains("RAW=yes") && seen.ends_with("77"), "{seen}");
-        assert!(!status(lab).contains("restart is needed"));
+        assert!(!lab.nodes[0].run_ok(&["status"]).contains("restart is needed"));
 
         refused(lab, "config set c1 raw.lxc=lxc.cap.dorp=", "liblxc has no key `lxc.cap.dorp`");
         let policy = lab.write("policy", "2\ndenylist\n[all]\nmkdir errno 1\nmkdirat errno 1\n");
