@@ -68,7 +68,7 @@ const KIND_LITERALS: &[(&str, usize, &str)] = &[
     ("src/member-commands/sandbox/mod.rs", 1, "an option"),
     ("src/member-commands/command/noun/mod.rs", 2, "an option"),
     ("src/commands/command/source.rs", 1, "a field"),
-    ("src/controller/webhook.rs", 4, "an option"),
+    ("src/controller/webhook.rs", 1, "an option"),
     ("src/commands/site/mod.rs", 1, "an option"),
     ("src/commands/render/mod.rs", 3, "an option"),
     ("src/manifest/schema/rendered.rs", 1, "a field"),

@@ -111,7 +111,8 @@ applies=$(seedbed history -f csv | wc -l)
 restart_loop
 reports Stalled Refused "$good" 4 1
 same "$(seedbed history -f csv | wc -l)" "$applies"
-[ "$loop" = source ] || eventually 'drift is not repaired until' seedbed source show shop
+lxc profile set web limits.cpu=9
+within "$PATIENCE" has_cpus 2
 lxc exec "$instance" -- sh -c ': >/srv/mended'
 expect 0 Ready seedbed source retry shop
 good=$(head_commit)
@@ -120,7 +121,7 @@ same "$(cpus)" 3
 
 section a lost repository
 mv shop lost
-reports Reconciling FetchFailed "$good" 0 4
+reports Reconciling FetchFailed "$good" 4 4
 lxc profile set web limits.cpu=9
 within "$PATIENCE" has_cpus 3
 mv lost shop
