@@ -139,7 +139,7 @@ const KIND_COMPARISONS: &[(&str, usize, &str)] = &[
     ("src/gitops/round/reach.rs", 2, "a change of a new kind makes a round load the whole set"),
     ("src/ui/pages/hosts.rs", 3, "LXD's endpoints of runtime state; other kinds have none"),
     ("src/ui/pages/workloads.rs", 1, "the page of volumes"),
-    ("src/ui/parts.rs", 1, "saved plans have a page of their own"),
+    ("src/ui/parts.rs", 2, "saved plans and sources have pages of their own"),
 ];
 
 /// One Rust file, read.

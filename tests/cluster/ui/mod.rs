@@ -58,8 +58,8 @@ fn first_apply(lab: &Lab) -> String {
 fn screens(lab: &Lab) -> Vec<(&'static str, String, &'static str)> {
     let first = first_apply(lab);
     let all = [
-        ("overview", "", "storage-pool/data Created ready ready ready"),
-        ("member", "/members/node2", "instance/web-1 Created ready"),
+        ("overview", "", "storage-pool/data Converged ready ready ready"),
+        ("member", "/members/node2", "instance/web-1 Converged ready"),
         (
             "object",
             "/objects/storage-pool/data",

@@ -131,7 +131,7 @@ fn a_plan_is_applied_kept_and_taken_back(lab: &Lab, browser: &mut Browser) {
     browser.wait("(it => parseInt(it.textContent) < it.dataset.leftMs / 1000)(document.querySelector('[role=timer]'))");
     browser.audit();
     browser.click("Keep it");
-    browser.sees("network/back Created ready ready ready");
+    browser.sees("network/back Converged ready ready ready");
     assert!(node.get("/1.0/seedbed/confirm").expect("its state")["pending"].is_null());
     browser.open("/ui/plans/database");
     browser.sees("was used already");
