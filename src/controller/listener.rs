@@ -110,11 +110,13 @@ fn health(boards: &[Arc<SourceBoard>]) -> ListenerResponse {
     let mut faults = String::new();
     for board in boards {
         let facts = board.facts();
-        let fault = match facts.standing.filter(|standing| standing.is_blocked && facts.is_active) {
+        let fault = match facts.standing {
             _ if facts.is_failing => "the last round has failed".to_owned(),
             _ if facts.is_set_refused => "the newest manifests are missing or were refused".to_owned(),
-            Some(standing) => format!("objects have not converged: {}", standing.health()),
-            None => continue,
+            _ if !facts.is_active => continue,
+            None => "the state of its objects is unknown: the server has not answered".to_owned(),
+            Some(standing) if standing.is_blocked => format!("objects have not converged: {}", standing.health()),
+            Some(_) => continue,
         };
         let site = if board.is_site { format!("{}: ", board.name) } else { String::new() };
         faults.push_str(&format!("{site}{fault}\n"));

@@ -128,6 +128,7 @@ agrees old "$(short_commit) Ready 1 object, 1 held healthy"
 expect 0 '' in_checkout hold release profile/web --site old
 kill -STOP "$(cat node2.pid)"
 eventually '^row old unknown Unknown unknown unknown$' rows_on_phone
+expect 0 '^old: ' curl -s $listener/healthz
 kill -CONT "$(cat node2.pid)"
 agrees old "$(short_commit) Ready none healthy"
 in_fleet checkout -q HEAD .seedbed.yaml
