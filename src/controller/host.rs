@@ -14,14 +14,13 @@ use super::drift_hints::DriftHints;
 use super::health::HealthLink;
 use super::log::WatchLog;
 use super::lookout::{WatchLookout, signal_for};
-use super::origin::{self, RepositoryCopy};
+use super::origin::RepositoryCopy;
 use super::subject::WatchSubject;
 use super::suspension::SuspendableTarget;
 use seedbed_api::ObjectsReply;
 use seedbed_commands::apply::as_source::{self, NamedSet, stored_source, take_set};
 use seedbed_commands::apply::{self, How};
 use seedbed_commands::session::{Session, holder};
-use seedbed_commands::site::of_paths::EnclosingSites;
 use seedbed_commands::site::{self, server};
 use seedbed_gitops::forge::ForgeRoute;
 use seedbed_gitops::round::{
@@ -85,7 +84,7 @@ pub struct WatchHost<'a> {
     pub log: WatchLog,
     pub clock: ServerClock,
     /// The paths of the command line, and the settings of its `--source`.
-    named: NamedSet,
+    pub named: NamedSet,
     /// When these settings are read again.
     source_due: Instant,
     /// Whether a plan may name the source. Only a dry run may lack it.
@@ -250,32 +249,6 @@ impl<'a> WatchHost<'a> {
         if self.log.show_once(failure) && !self.args.once {
             self.log.line("trying again");
         }
-    }
-
-    /// Adds the variables of the command line. With `--git`, a file of them is that of the commit, if that has it.
-    fn add_variables(&self, files: &mut SetFiles, stamps: &mut FileStamps) -> Result<(), Failure> {
-        let mut named = self.named.clone();
-        let checkout = files.loader.roots.top.as_deref().filter(|_| files.loader.is_commit);
-        for file in named.layers.vars.iter_mut().chain(&mut named.layers.env_file) {
-            let committed = checkout.filter(|_| origin::is_in_repository(file)).map(|dir| dir.join(&*file));
-            match committed.filter(|committed| committed.is_file()) {
-                Some(committed) => *file = committed,
-                None if file.is_file() => stamps.add(file.clone()),
-                None => {}
-            }
-        }
-        let (variables, warnings) = named.variables()?;
-        files.loader.recipe.variables = variables;
-        files.findings.extend(warnings);
-        Ok(())
-    }
-
-    /// Why the paths in a commit are not applied, if they are only a part of its sites.
-    async fn part_of_site(&self, files: &SetFiles) -> Option<String> {
-        let is_unnamed = files.loader.is_commit && files.site.is_none() && self.args.how.source.is_none();
-        let checkout = files.loader.roots.top.as_deref().filter(|_| is_unnamed)?;
-        let sites = EnclosingSites::of_commit(checkout, &self.args.paths).await?;
-        Some(format!("{}: {}", sites.reason(), sites.remedy()))
     }
 
     /// The signal for new orders.

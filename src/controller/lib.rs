@@ -2,6 +2,7 @@
 //!
 //! It is a *controller*: it repairs drift, holds a lease on the server, and stores its status there.
 
+mod admission;
 mod applying;
 mod board;
 mod clock;

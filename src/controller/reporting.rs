@@ -17,6 +17,7 @@ impl WatchHost<'_> {
             LoopEvent::RoundBegun { is_retry } => {
                 self.log.forget_state();
                 self.retried.take_if(|last| last.refusal.is_some() && !is_retry);
+                // The lookout begins before the apply, and must not see the wait of an earlier one.
                 self.session.waits.reset(None);
                 self.with_hints(DriftHints::catch_up);
             }

@@ -5,8 +5,8 @@ use super::control::ApplyControl;
 use super::masking::without_values;
 use super::progress::ApplyProgress;
 use super::run::{self, ApplySetting};
-use super::steps::{self, WriteStep};
-use super::{intent, order, trial};
+use super::steps::WriteStep;
+use super::{image_sources, intent, order, trial};
 use crate::checks::inquiry;
 use crate::extensions::listed;
 use crate::link::{LastRead, ServerLink};
@@ -92,8 +92,8 @@ impl ApplyUnderLock<'_> {
             return Ok((ApplyReply { revision: None, notes: plan.notes, confirm_until: None }, snapshot));
         }
         let mut steps = order::of(&plan, &state, &snapshot.info).map_err(TargetError::barred)?;
-        steps::add_image_files(&mut steps, &request.desired);
-        steps::complete_fingerprints(&mut steps, &state);
+        image_sources::add_image_files(&mut steps, &request.desired);
+        image_sources::complete_fingerprints(&mut steps, &state);
         let mut prior = undo::prior_objects(&plan, &state);
         link.create_key(&mut snapshot).await?;
         let mut inventory = further.inventory(&snapshot)?;

@@ -14,6 +14,7 @@ mod files;
 mod guest;
 mod handover;
 pub mod health_watch;
+mod image_sources;
 mod images;
 mod intent;
 pub mod kept;

@@ -8,12 +8,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::json;
 
-use super::calls::{ApiCall, CallSubject, KeptCall, ObjectContent, REBUILD, RESTORE, WriteRequest};
+use super::calls::{ApiCall, CallSubject, ObjectContent, REBUILD, RESTORE};
 use super::handover::{DeviceChange, DeviceMap, all_devices, own_devices};
 use super::loosening;
 use super::subnets::SubnetChanges;
 use crate::info::Info;
-use crate::mapping::image::{DeclaredImageFiles, request_source};
 use crate::mapping::instance::STATE;
 use crate::mapping::{self, ApiKind, bucket_key};
 use crate::moves::MoveTarget;
@@ -24,9 +23,9 @@ use seedbed_kinds::custom_volume::VolumeName;
 use seedbed_kinds::data::{DELETE_PROTECTION, KeptRecord};
 use seedbed_kinds::follow_up::InstanceTurn;
 use seedbed_kinds::instance::service::AFTER;
-use seedbed_kinds::instance::{Instance, PowerState, image_of, power};
+use seedbed_kinds::instance::{Instance, PowerState, power};
 use seedbed_kinds::project::{Project, default_profile_key};
-use seedbed_model::{Change, ClusterState, CollectMap as _, Config, Desired, Key, Object, OrderBy as _, Phase, Put};
+use seedbed_model::{Change, ClusterState, CollectMap as _, Config, Key, Object, OrderBy as _, Phase, Put};
 use seedbed_plan::{Action, FieldChange, Overlay, Plan, PlannedChange, effective};
 
 /// The key with the address at which a server listens.
@@ -112,34 +111,6 @@ pub enum WriteStage {
 }
 
 type StepParts = Vec<(WriteStage, Vec<ApiCall>)>;
-
-/// Tells the steps that import an image where its files are.
-pub fn add_image_files(steps: &mut [WriteStep<'_>], desired: &Desired) {
-    for call in steps.iter_mut().flat_map(|step| &mut step.calls) {
-        if let WriteRequest::Import { fingerprint, files, .. } = &mut call.request {
-            *files = DeclaredImageFiles::of(fingerprint, desired);
-        }
-    }
-}
-
-/// Gives a new root the whole fingerprint of an image that is named by its first digits. A server reads those as an alias.
-pub fn complete_fingerprints(steps: &mut [WriteStep<'_>], state: &ClusterState) {
-    for step in steps.iter_mut().filter(|step| effective::is_instance(&step.planned.key)) {
-        for call in &mut step.calls {
-            let source = match &mut call.request {
-                WriteRequest::Post(body) => body.get_mut("source"),
-                WriteRequest::Kept(KeptCall::Rebuild(source)) => Some(source),
-                _ => None,
-            };
-            let Some(source) = source.filter(|source| source.get("server").is_none()) else { continue };
-            let Some(name) = source["alias"].as_str() else { continue };
-            let found = image_of(&step.planned.key, name, state).ok();
-            if let Some(image) = found.filter(|image| image.key.name.starts_with(name)) {
-                *source = request_source(&image.key.name);
-            }
-        }
-    }
-}
 
 /// The running instances that some steps stop or restart, by their keys after the apply.
 pub fn paused_by(steps: &[WriteStep<'_>], state: &ClusterState) -> BTreeSet<Key> {
